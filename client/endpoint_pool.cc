@@ -45,6 +45,8 @@ grpc::ChannelArguments Arguments(absl::Duration timeout) {
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // Each client has connections of its own, also beside another one in this process.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  // A joining member then answers with its reason, instead of closing the connection.
+  arguments.SetString(GRPC_ARG_SECONDARY_USER_AGENT_STRING, "cairn");
   return arguments;
 }
 

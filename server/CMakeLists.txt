@@ -18,8 +18,8 @@ add_subdirectory(joining)
 # A whole member except for its list of protocols, so that a test can link it with another list.
 unset(cairn_unit)
 cairn_library(cairn_member COLD
-  SOURCES access_control.cc age_recorder.cc etcd_data.cc frontend.cc main.cc member_events.cc member_tls.cc
-          pause_log.cc proxy_settings.cc secret_key_file.cc server.cc settings_check.cc systemd.cc
+  SOURCES access_control.cc age_recorder.cc etcd_data.cc file_watch.cc frontend.cc main.cc member_events.cc
+          member_tls.cc pause_log.cc proxy_settings.cc secret_key_file.cc server.cc settings_check.cc systemd.cc
   SEPARATE key_fetcher.cc
   LINK cairn_access_api cairn_crash_report cairn_guard cairn_joining cairn_node cairn_prober cairn_protocols
        cairn_storage)

@@ -56,7 +56,7 @@ AccessControl::AccessControl(const Options& options, const Dependencies& depende
       jwts_(kernel_, catch_ups_, hashes_, issuer_keys_),
       token_ends_(kernel_, [this] { kernel_.watches().RecheckRights(); }),
       gate_(kernel_, catch_ups_, logins_, jwts_, token_ends_, usage_, options.security.token_ttl,
-            options.security.plain_needs_login),
+            options.security.plain_needs_login, options.join_existing),
       accounts_(kernel_, catch_ups_, hashes_, {options.security.bcrypt_cost, dependencies.has_instances}),
       callers_(kernel_, dependencies.queries, kernel_.rights().callers(),
                [this, recheck = dependencies.recheck_calls] {

@@ -103,6 +103,7 @@ v1::Finding JudgeStray(const std::string& peer_url) {
 Frontend::Frontend(const Options& options, const Dependencies& member)
     : add_metrics_(member.add_metrics),
       strays_(member.strays),
+      judge_files_(member.judge_files),
       check_targets_(CheckTargetsOf(options)),
       registry_(member.kernel, member.queries,
                 RegistryOptionsOf(options, check_targets_, member.kernel, member.random)),
@@ -160,6 +161,7 @@ void Frontend::Close(absl::Duration grace, absl::AnyInvocable<void()> done) {
 
 void Frontend::AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done) {
   for (const std::string& url : strays_()) *out->add_findings() = JudgeStray(url);
+  if (const std::optional<v1::Finding> files = judge_files_()) *out->add_findings() = *files;
   const auto left = std::make_shared<size_t>(apis_.size() + 1);
   const std::function<void()> one_done = [left, done = std::move(done)] {
     if (--*left == 0) done();

@@ -34,6 +34,7 @@ class Frontend {
     Logger& log;
     std::function<void(MetricFamilies*)> add_metrics;  // of the member's other parts
     std::function<std::vector<std::string>()> strays;  // as TransportStats::strays
+    std::function<std::optional<v1::Finding>()> judge_files;
   };
 
   Frontend(const Options& options, const Dependencies& member);
@@ -50,6 +51,7 @@ class Frontend {
   // The listeners come last, so their handlers end before the protocols and services that they call.
   const std::function<void(MetricFamilies*)> add_metrics_;
   const std::function<std::vector<std::string>()> strays_;
+  const std::function<std::optional<v1::Finding>()> judge_files_;
   CheckTargets check_targets_;
   RegistryService registry_;
   ConfigService config_;

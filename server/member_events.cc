@@ -82,7 +82,7 @@ void Server::OnNeedToCatchUpChanged() {
 void Server::UpdateGrpcHealth() {
   if (stopping_) return;
   frontend_->SetServing(!node_->needs_catch_up() && !node_->IsNew());
-  // No event ends a catch-up that an older build began.
+  // Look again, because OnCaughtUp() follows neither a freed index nor a catch-up that an older build began.
   if (!node_->needs_catch_up() && node_->IsNew())
     health_timer_ = loop_.After(options_.heartbeat_interval, [this] { UpdateGrpcHealth(); });
 }
@@ -116,6 +116,18 @@ void Server::OnSnapshotGivenUp(raft::NodeId from, const std::string& why) {
 void Server::OnStateReplaced(const storage::SnapshotManifest& manifest) {
   log_.Info("the state is that of the snapshot",
             {{"index", manifest.meta.index.value()}, {"revision", manifest.revision.value()}});
+}
+
+void Server::OnIndexDropped() {
+  log_.Info("this member frees its old index, and serves no data until it has loaded the snapshot", {});
+  UpdateGrpcHealth();
+}
+
+void Server::OnMustReopen() {
+  if (stopping_) return;
+  log_.Warn("this member opens its own data again, because it has freed its index for that snapshot", {});
+  next_start_ = SetStart::kUsual;
+  Shutdown();
 }
 
 void Server::OnQuarantined(const std::string& why) {

@@ -261,6 +261,7 @@ absl::Status Server::Run() {
   if (status.ok()) status = CheckState();
   if (!status.ok()) return status;
   MakeNode();
+  file_watch_ = std::make_unique<FileWatch>(*node_, storage_, log_);
   status = OpenFrontend();
   if (!status.ok()) return status;
   node_->Start();
@@ -349,6 +350,7 @@ absl::Status Server::OpenStorage() {
   options.log.on_sync = [this](absl::Duration took) { syncs_.Add(took); };
   options.log.on_slow_sync = [this](absl::Duration took) { pauses_.OnSlowSync(took); };
   options.log.on_full = [this](const absl::Status& reason) { OnLogStalled(reason); };
+  options.log.on_wal_replaced = [this](const std::string& path) { file_watch_->OnWalReplaced(path); };
   options.keeper.engine.post = post;
   options.keeper.engine.on_fatal = [this](absl::Status reason) { OnFatal(reason); };
   options.keeper.store.max_txn_ops = options_.max_txn_ops;
@@ -499,7 +501,8 @@ absl::Status Server::OpenFrontend() {
   frontend_ = std::make_unique<Frontend>(
       options_, Frontend::Dependencies{loop_, random_, *node_, node_->queries(), node_->upgrades(), tls_,
                                        secret_keys_.in_use(), syncs_, log_, add_metrics,
-                                       [this] { return transport_->stats().strays; }});
+                                       [this] { return transport_->stats().strays; },
+                                       [this] { return file_watch_->Judge(); }});
   return frontend_->Open();
 }
 

@@ -16,6 +16,7 @@
 #include "server/age_recorder.h"
 #include "server/core/guard/guard.h"
 #include "server/core/node/node.h"
+#include "server/file_watch.h"
 #include "server/frontend.h"
 #include "server/joining/joining.h"
 #include "server/joining/member_in_set.h"
@@ -53,7 +54,7 @@ class Server final : private NodeObserver {
   // it loads. A member that is to join a running cluster does so later, on the loop, once it knows who it is.
   // INVALID_ARGUMENT: the options make no sense for a member without data.
   absl::Status Start(OnEnd on_end, SetStart start = SetStart::kUsual);
-  // After the end: a member of a set may ask for a new Server, with this argument of Start().
+  // After the end: a member may ask for a new Server, with this argument of Start().
   std::optional<SetStart> next_start() const { return next_start_; }
   // True if --member-set-take-over has begun, and this member has not left the restored cluster.
   bool is_taking_over() const {
@@ -115,6 +116,8 @@ class Server final : private NodeObserver {
   void OnSnapshotOffered(raft::NodeId from, const storage::SnapshotManifest& manifest) override;
   void OnSnapshotGivenUp(raft::NodeId from, const std::string& why) override;
   void OnStateReplaced(const storage::SnapshotManifest& manifest) override;
+  void OnIndexDropped() override;
+  void OnMustReopen() override;
   void OnQuarantined(const std::string& why) override;
   void OnRebuilt() override;
   void OnWritesStopped(const std::string& why) override;
@@ -154,6 +157,7 @@ class Server final : private NodeObserver {
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<Guard> guard_;
+  std::unique_ptr<FileWatch> file_watch_;
   std::unique_ptr<AgeRecorder> age_recorder_;
   std::unique_ptr<Timer> health_timer_;
   std::unique_ptr<Frontend> frontend_;

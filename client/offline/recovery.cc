@@ -53,6 +53,16 @@ absl::Status CheckThatTheyBelongTogether(const std::vector<Survivor>& survivors)
   return absl::OkStatus();
 }
 
+// The stored state has all writes up to that time. Returns nothing if the member has recorded none.
+std::string AfterObservedTime(const Survivor& survivor) {
+  const absl::Time time =
+      storage::ReadObservedTime(survivor.directory, survivor.survey.identity.incarnation_id)
+          .value_or(storage::kNeverObserved);
+  return time > storage::kNeverObserved
+             ? absl::FormatTime(" after %Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone())
+             : "";
+}
+
 }  // namespace
 
 std::string NameOf(const Survivor& survivor) {
@@ -69,14 +79,20 @@ std::optional<std::string> WarningOfObserver(const Survivor& survivor) {
     return member.member_id() == identity.member_id.value() && member.observer();
   };
   if (std::ranges::none_of(survivor.survey.members, is_observer)) return std::nullopt;
-  const std::optional<absl::Time> time =
-      storage::ReadObservedTime(survivor.directory, identity.incarnation_id);
   return absl::StrCat(
       NameOf(survivor), " is an observer, so it can lack writes that were acknowledged",
-      time > storage::kNeverObserved
-          ? absl::FormatTime(" after %Y-%m-%d %H:%M:%S UTC", *time, absl::UTCTimeZone())
-          : "",
+      AfterObservedTime(survivor),
       ". The voters may only be cut off, and still take writes: make sure that they are stopped.");
+}
+
+std::optional<std::string> WarningOfLostLog(const Survivor& survivor) {
+  const Survey& survey = survivor.survey;
+  if (survey.log_loss.empty()) return std::nullopt;
+  return absl::StrCat("The log of ", NameOf(survivor),
+                      " is lost or damaged. Its data is whole up to log index ", survey.last_index.value(),
+                      ", which includes revision ", survey.revision.value(),
+                      ". Later writes that were acknowledged", AfterObservedTime(survivor),
+                      " may be missing. Another member or a continuous backup may have them.");
 }
 
 absl::StatusOr<Advice> Advise(const std::vector<Survivor>& survivors) {
@@ -114,6 +130,8 @@ absl::StatusOr<Advice> Advise(const std::vector<Survivor>& survivors) {
         " make a majority. Writes that were acknowledged after log index ", std::min(committed, last).value(),
         " may be lost: they may be on the missing members alone."));
     if (const std::optional<std::string> warning = WarningOfObserver(recommended))
+      advice.statements.push_back(*warning);
+    if (const std::optional<std::string> warning = WarningOfLostLog(recommended))
       advice.statements.push_back(*warning);
   }
   for (const Survivor& survivor : survivors) {

@@ -24,6 +24,8 @@ std::string NameOf(const Survivor& survivor);
 
 // What to know before a recovery from an observer. Returns nothing for another member.
 std::optional<std::string> WarningOfObserver(const Survivor& survivor);
+// Says which writes may be missing. Returns nothing if its log is whole.
+std::optional<std::string> WarningOfLostLog(const Survivor& survivor);
 
 struct Advice {
   // The newest log: highest term of the last entry, then highest index (Raft §5.4.1). With a quorum, of those

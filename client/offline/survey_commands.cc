@@ -151,6 +151,7 @@ int MakeCluster(Session& session, const RecoverArguments& arguments) {
   if (!survivors.ok()) return session.Fail(survivors.status());
   if (const std::optional<std::string> warning = WarningOfObserver(survivors->front()))
     session.Note(*warning);
+  if (const std::optional<std::string> warning = WarningOfLostLog(survivors->front())) session.Note(*warning);
   const absl::Status confirmed =
       session.Confirm(absl::StrCat("a new cluster begins from the data of ", NameOf(survivors->front()),
                                    " as of log index ", survivors->front().survey.last_index.value(),

@@ -59,6 +59,9 @@ class Gate {
   virtual void Prepare(const Origin& origin, const Route& route, std::string_view token, Attempt next,
                        absl::AnyInvocable<void(ClientError)> done) = 0;
 
+  // True if this member cannot serve the route yet, and the others probably can. A gRPC server then makes the
+  // client's library use another member. It asks after a refusal, and for routes with kDescribesLogins.
+  virtual bool SendsElsewhere(const Route& /*route*/) const { return false; }
   // Checks an admitted call again, after rights have changed. The check covers the rights that the call
   // keeps.
   virtual ClientError Recheck(const Origin& origin, const Caller& caller) = 0;

@@ -67,6 +67,8 @@ enum RouteTrait : uint16_t {
   // The answer describes the member or the list of members, and has no users' data. A new member serves only
   // such routes and the open ones.
   kDescribesMember = 512,
+  // The route is open, but its answer depends on the users. A new member's handler refuses it.
+  kDescribesLogins = 1024,
 };
 
 struct RouteRule {

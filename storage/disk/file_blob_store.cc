@@ -1,6 +1,7 @@
 #include "storage/disk/file_blob_store.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -37,6 +38,65 @@ absl::Status CheckName(std::string_view name) {
 
 struct HashStateFree {
   void operator()(XXH3_state_t* state) const { XXH3_freeState(state); }
+};
+
+class FileBlobReader final : public BlobReader {
+ public:
+  explicit FileBlobReader(std::string path) : path_(std::move(path)), hash_(XXH3_createState()) {}
+
+  absl::Status Open() {
+    file_ = FileDescriptor(open(path_.c_str(), O_RDONLY | O_CLOEXEC));
+    struct stat info{};
+    if (!file_.valid() || fstat(file_.get(), &info) != 0) return ErrnoStatus(errno, "opening", path_);
+    XXH3_64bits_reset(hash_.get());
+    const auto size = static_cast<uint64_t>(info.st_size);
+    if (absl::Status status = Fill(std::min<uint64_t>(size, kHeaderSize), &part_); !status.ok())
+      return status;
+    if (size < kHeaderSize + kTrailerSize || !part_.starts_with(kBlobMagic)) {
+      return absl::DataLossError(
+          absl::StrCat(path_, " is no blob of cairn: it is too short or begins with other bytes"));
+    }
+    left_ = size - kHeaderSize - kTrailerSize;
+    const uint32_t format = LoadLittle32(part_.data() + kBlobMagic.size());
+    if (format > kBlobFormat) return NewerFormatError(path_, format, kBlobFormat);
+    return left_ == 0 ? CheckTrailer() : absl::OkStatus();
+  }
+
+  absl::StatusOr<std::string_view> Next(size_t bytes) override {
+    absl::Status status = Fill(std::min<uint64_t>(bytes, left_), &part_);
+    left_ -= part_.size();
+    if (status.ok() && left_ == 0 && !part_.empty()) status = CheckTrailer();
+    if (!status.ok()) return status;
+    return std::string_view(part_);
+  }
+  uint64_t left() const override { return left_; }
+
+ private:
+  absl::Status Fill(size_t bytes, std::string* out) {
+    out->resize(bytes);
+    for (size_t at = 0; at < bytes;) {
+      const ssize_t got = TEMP_FAILURE_RETRY(read(file_.get(), out->data() + at, bytes - at));
+      if (got <= 0) return ErrnoStatus(got == 0 ? EIO : errno, "reading", path_);
+      at += static_cast<size_t>(got);
+    }
+    XXH3_64bits_update(hash_.get(), out->data(), bytes);
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckTrailer() {
+    const uint64_t expected = XXH3_64bits_digest(hash_.get());
+    std::string trailer;
+    absl::Status status = Fill(kTrailerSize, &trailer);
+    if (!status.ok() || LoadLittle64(trailer.data()) == expected) return status;
+    return absl::DataLossError(absl::StrCat(
+        path_, " does not match its checksum: the disk gave back other bytes than were written"));
+  }
+
+  const std::string path_;
+  const std::unique_ptr<XXH3_state_t, HashStateFree> hash_;
+  FileDescriptor file_;
+  std::string part_;
+  uint64_t left_ = 0;
 };
 
 class FileBlobWriter : public BlobWriter {
@@ -99,26 +159,19 @@ absl::StatusOr<std::unique_ptr<BlobWriter>> FileBlobStore::Create(std::string_vi
   return writer;
 }
 
-absl::StatusOr<std::string> FileBlobStore::Read(std::string_view name) const {
+absl::StatusOr<std::unique_ptr<BlobReader>> FileBlobStore::OpenReader(std::string_view name) const {
   if (absl::Status status = CheckName(name); !status.ok()) return status;
-  const std::string path = absl::StrCat(directory_, "/", std::string(name));
-  absl::StatusOr<std::string> bytes = ReadFile(path);
+  auto reader = std::make_unique<FileBlobReader>(absl::StrCat(directory_, "/", std::string(name)));
+  if (absl::Status status = reader->Open(); !status.ok()) return status;
+  return reader;
+}
+
+absl::StatusOr<std::string> FileBlobStore::Read(std::string_view name) const {
+  const absl::StatusOr<std::unique_ptr<BlobReader>> reader = OpenReader(name);
+  if (!reader.ok()) return reader.status();
+  const absl::StatusOr<std::string_view> bytes = (*reader)->Next((*reader)->left());
   if (!bytes.ok()) return bytes.status();
-  if (bytes->size() < kHeaderSize + kTrailerSize || !bytes->starts_with(kBlobMagic)) {
-    return absl::DataLossError(
-        absl::StrCat(path, " is no blob of cairn: it is too short or begins with other bytes"));
-  }
-  const uint32_t format = LoadLittle32(bytes->data() + kBlobMagic.size());
-  if (format > kBlobFormat) return NewerFormatError(path, format, kBlobFormat);
-  const size_t hashed = bytes->size() - kTrailerSize;
-  if (LoadLittle64(bytes->data() + hashed) != XXH3_64bits(bytes->data(), hashed)) {
-    return absl::DataLossError(absl::StrCat(path,
-                                            " does not match its checksum: the disk gave back other bytes "
-                                            "than were written"));
-  }
-  bytes->resize(hashed);
-  bytes->erase(0, kHeaderSize);
-  return bytes;
+  return std::string(*bytes);
 }
 
 absl::Status FileBlobStore::Remove(std::string_view name) {

@@ -24,6 +24,7 @@ class FileBlobStore : public BlobStore {
   absl::StatusOr<std::unique_ptr<BlobWriter>> Create(std::string_view name) override;
   // NOT_FOUND; DATA_LOSS when the checksum does not fit; FAILED_PRECONDITION for a newer format.
   absl::StatusOr<std::string> Read(std::string_view name) const override;
+  absl::StatusOr<std::unique_ptr<BlobReader>> OpenReader(std::string_view name) const override;
   absl::Status Remove(std::string_view name) override;
   std::vector<std::string> List() const override;
 

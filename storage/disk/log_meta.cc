@@ -69,7 +69,7 @@ absl::Status LostData(absl::string_view what) {
       what,
       ". The disk lost data that was synced, so this member must not go on under its identity: replace "
       "it from a healthy member (cairn member replace) and give the new one an empty directory; if it is the "
-      "only one, restore a backup"));
+      "only one, restore a backup. If no member is healthy, cairn recover can save the state"));
 }
 
 }  // namespace cairn::storage

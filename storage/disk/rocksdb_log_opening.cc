@@ -33,6 +33,7 @@ rocksdb::Options LogDatabaseOptions(const RocksDbLogStoreOptions& options) {
   // The default would open with a synced part of the log missing, silently. CheckWals finds the damage that
   // this mode also overlooks.
   db.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
+  if (options.salvages) db.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   // The rarely written meta family must not hold the write-ahead log back. No atomic flush for that: when the
   // next log file cannot be made it leaks references, and closing the database then aborts (tried).
   db.max_total_wal_size = 32 << 20;
@@ -109,8 +110,9 @@ absl::StatusOr<std::unique_ptr<RocksDbLogStore>> RocksDbLogStore::Open(RocksDbLo
   db_options.env = env.get();
   // RocksDB removes the WALs when it opens the database, so the check comes first. A database that is still
   // being created has acknowledged nothing.
-  const absl::StatusOr<uint64_t> unfinished =
-      options.create ? absl::StatusOr<uint64_t>(0) : CheckWals(db_options.env, options.path);
+  const absl::StatusOr<uint64_t> unfinished = options.create || options.salvages
+                                                  ? absl::StatusOr<uint64_t>(0)
+                                                  : CheckWals(db_options.env, options.path);
   if (!unfinished.ok()) return LogOpeningError(options.path, unfinished.status());
   const auto open = [&] {
     return options.read_only ? rocksdb::DB::OpenForReadOnly(db_options, options.path, families, &handles, &db)
@@ -138,7 +140,7 @@ absl::StatusOr<std::unique_ptr<RocksDbLogStore>> RocksDbLogStore::Open(RocksDbLo
 absl::Status RocksDbLogStore::Load() {
   if (absl::Status status = LoadMeta(); !status.ok()) return status;
   if (absl::Status status = LoadTail(); !status.ok()) return status;
-  if (initial_hard_state_.commit > LastIndex()) {
+  if (initial_hard_state_.commit > LastIndex() && !options_.salvages) {
     return LostData(absl::StrCat("the log ends at entry ", LastIndex().value(), " but entries up to ",
                                  initial_hard_state_.commit.value(), " were known committed"));
   }

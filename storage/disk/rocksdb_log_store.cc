@@ -7,6 +7,7 @@
 #include "common/check.h"
 #include "rocksdb/convenience.h"
 #include "storage/disk/log_record.h"
+#include "storage/disk/lost_files.h"
 
 namespace cairn::storage {
 
@@ -31,6 +32,21 @@ RocksDbLogStore::~RocksDbLogStore() {
   submitted_.notify_one();
   env_->EndWaiting();
   if (sync_thread_.joinable()) sync_thread_.join();
+}
+
+std::string RocksDbLogStore::FindLostFile() {
+  std::string lost = FindLostFileOf(*db_);
+  if (lost.empty() && !env_->FindLostWal(/*reads_files=*/true).empty()) {
+    const std::lock_guard lock(mutex_);
+    has_lost_wal_ = true;
+    submitted_.notify_one();
+  }
+  return lost;
+}
+
+void RocksDbLogStore::HoldWrites(bool holds) {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(holds_writes_, holds) && !holds) submitted_.notify_one();
 }
 
 void RocksDbLogStore::Append(LogWrite write, Done done) {

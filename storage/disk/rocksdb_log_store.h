@@ -29,6 +29,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/worker_pool.h"
@@ -79,6 +80,11 @@ struct RocksDbLogStoreOptions {
   // On the core loop: a write found the disk full, and waits until there is room. Empty: it fails, and with
   // it all that follow.
   std::function<void(const absl::Status&)> on_full;
+  // On the core loop: another program has removed this write-ahead log, and the store has saved its content
+  // again. Empty: the store does not look for such losses.
+  std::function<void(const std::string& path)> on_wal_replaced;
+  // Opens whatever is left of a log that has lost data. No member may run on such a log.
+  bool salvages = false;
 };
 
 class RocksDbLogStore : public LogStore {
@@ -118,6 +124,12 @@ class RocksDbLogStore : public LogStore {
   absl::Status SetStateDirectory(std::string_view name);
   // Raises the number of starts; durable on return. Blocks: only before the first Append.
   absl::StatusOr<DirectoryStart> BeginStart(uint64_t token);
+
+  // Has a lost write-ahead log replaced soon. Returns the path of any other lost file, or nothing. Any
+  // thread; blocks.
+  std::string FindLostFile();
+  // While this is set, writes wait as on a full disk.
+  void HoldWrites(bool holds);
 
   const LogStats& stats() const { return stats_; }
 
@@ -166,6 +178,8 @@ class RocksDbLogStore : public LogStore {
   void RunSyncs();
   SyncResult WriteAndSync(const std::vector<Submitted>& writes, rocksdb::WriteBatch* batch);
   rocksdb::Status WriteWhenThereIsRoom(rocksdb::Status refused, rocksdb::WriteBatch* batch);
+  rocksdb::Status ReplaceLostWals();
+  rocksdb::Status LeaveWals();
   void AddToBatch(const Submitted& submitted, rocksdb::WriteBatch* batch) const;
   // Any thread.
   void TellOfFullDisk(const rocksdb::Status& refused);
@@ -225,8 +239,10 @@ class RocksDbLogStore : public LogStore {
   // Between the core loop and the log-sync thread.
   std::mutex mutex_;
   std::condition_variable submitted_;
-  std::vector<Submitted> queue_;               // guarded by mutex_
-  bool stop_ = false;                          // guarded by mutex_
+  std::vector<Submitted> queue_;  // guarded by mutex_
+  bool stop_ = false;             // guarded by mutex_
+  bool holds_writes_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_lost_wal_ ABSL_GUARDED_BY(mutex_) = false;
   std::atomic<bool> found_disk_full_ = false;  // since the last write ended
 
   std::thread sync_thread_;

@@ -7,6 +7,7 @@
 
 #include "storage/disk/log_meta.h"
 #include "storage/disk/log_record.h"
+#include "storage/disk/lost_files.h"
 #include "storage/disk/rocksdb_log_store.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/ports/coding.h"
@@ -48,9 +49,14 @@ void RocksDbLogStore::RunSyncs() {
     std::vector<Submitted> writes;
     {
       std::unique_lock lock(mutex_);
-      submitted_.wait(lock, [this] { return stop_ || !queue_.empty(); });
-      if (stop_) return;
-      writes.swap(queue_);
+      submitted_.wait(lock, [this] { return stop_ || has_lost_wal_ || (!queue_.empty() && !holds_writes_); });
+      if (stop_) break;
+      has_lost_wal_ = false;
+      if (!holds_writes_) writes.swap(queue_);
+    }
+    if (writes.empty()) {
+      if (failed.ok()) failed = FromRocksDb(ReplaceLostWals(), "replacing a lost file of the Raft log");
+      continue;
     }
     SyncResult result;
     if (failed.ok()) {
@@ -64,6 +70,43 @@ void RocksDbLogStore::RunSyncs() {
       if (!alive.expired()) OnSynced(std::move(writes), result);
     });
   }
+  if (failed.ok() && options_.on_wal_replaced && !env_->FindLostWal(/*reads_files=*/true).empty())
+    ReplaceLostWals().PermitUncheckedError();
+}
+
+rocksdb::Status RocksDbLogStore::ReplaceLostWals() {
+  for (std::string lost; !(lost = env_->FindLostWal(/*reads_files=*/false)).empty();) {
+    // A flush into a folder that is gone would end the member, and with it the last copy of the data.
+    const bool can_flush = FindLostFileOf(*db_).empty();
+    rocksdb::Status status = can_flush ? LeaveWals() : rocksdb::Status::PathNotFound(lost);
+    if (status.ok()) {
+      env_->ForgetWal(lost);
+      options_.post([this, alive = std::weak_ptr<bool>(alive_), lost] {
+        if (!alive.expired()) options_.on_wal_replaced(lost);
+      });
+      continue;
+    }
+    if (can_flush && !FoundNoRoom(status)) return status;
+    std::unique_lock lock(mutex_);
+    if (submitted_.wait_for(lock, absl::ToChronoMilliseconds(kBetweenTries), [this] { return stop_; }))
+      return status;
+  }
+  return rocksdb::Status::OK();
+}
+
+// The memtables have all that the write-ahead logs had. A flush stores them in tables, and begins a new log.
+rocksdb::Status RocksDbLogStore::LeaveWals() {
+  rocksdb::Status status = rocksdb::Status::OK();
+  for (rocksdb::ColumnFamilyHandle* family : {log_.get(), meta_.get()}) {
+    rocksdb::WriteBatch batch;
+    batch.Delete(meta_.get(), "unused");  // RocksDB flushes no empty family, and leaves no empty log.
+    status = db_->Write(rocksdb::WriteOptions(), &batch);
+    if (FoundNoRoom(status) && options_.on_full) status = WriteWhenThereIsRoom(status, &batch);
+    if (status.ok() && kSync) status = db_->SyncWAL();
+    if (status.ok()) status = db_->Flush(rocksdb::FlushOptions(), family);
+    if (!status.ok()) break;
+  }
+  return status;
 }
 
 RocksDbLogStore::SyncResult RocksDbLogStore::WriteAndSync(const std::vector<Submitted>& writes,
@@ -82,6 +125,7 @@ RocksDbLogStore::SyncResult RocksDbLogStore::WriteAndSync(const std::vector<Subm
     start = std::chrono::steady_clock::now();  // a full disk is not a slow one
   // On its own, so that its error is told from a write's: it may have lost what others rest on.
   if (status.ok() && kSync) status = db_->SyncWAL();
+  if (status.ok() && options_.on_wal_replaced) status = ReplaceLostWals();
   result.status = FromRocksDb(status, "writing the Raft log");
   result.took = absl::FromChrono(std::chrono::steady_clock::now() - start);
   return result;

@@ -16,6 +16,7 @@
 #include "rocksdb/utilities/checkpoint.h"
 #include "rocksdb/write_batch.h"
 #include "storage/disk/gradual_delete.h"
+#include "storage/disk/lost_files.h"
 #include "storage/disk/read_ahead.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/steady_rate_limiter.h"
@@ -566,6 +567,8 @@ absl::Status RocksDbStateEngine::CopyTo(const std::string& directory) const {
   if (status.ok()) status = checkpoint->CreateCheckpoint(directory, std::numeric_limits<uint64_t>::max());
   return FromRocksDb(status, "copying the state");
 }
+
+std::string RocksDbStateEngine::FindLostFile() const { return FindLostFileOf(*db_); }
 
 absl::Status RocksDbStateEngine::VerifyChecksums() const {
   rocksdb::ReadOptions read;

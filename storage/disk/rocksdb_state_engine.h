@@ -85,6 +85,8 @@ class RocksDbStateEngine : public StateEngine {
   absl::Status CopyTo(const std::string& directory) const;
   // Nothing is called back any more. After it the engine may be destroyed on another thread.
   void Detach() { alive_.reset(); }
+  // As FindLostFileOf(). From any thread; blocks.
+  std::string FindLostFile() const;
   // Reads every block of every table. Blocks.
   absl::Status VerifyChecksums() const;
 

@@ -109,6 +109,12 @@ absl::StatusOr<std::unique_ptr<RocksDbStateKeeper::Opened>> RocksDbStateKeeper::
   return opened;
 }
 
+void RocksDbStateKeeper::UseEngine(std::function<void(const RocksDbStateEngine&)> work,
+                                   absl::AnyInvocable<void()> done) {
+  current_->offloads.Counting(options_.offload)(
+      [work = std::move(work), engine = current_->engine.get()] { work(*engine); }, std::move(done));
+}
+
 // --- Taking ---
 
 void RocksDbStateKeeper::TakeSnapshot(Taken done) {

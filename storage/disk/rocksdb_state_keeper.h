@@ -57,6 +57,9 @@ class RocksDbStateKeeper : public StateKeeper {
   void DropLoaded() override;
   void DropReceived() override;
 
+  // Runs `work` off the loop, and then `done` on it. The current engine stays open until then.
+  void UseEngine(std::function<void(const RocksDbStateEngine&)> work, absl::AnyInvocable<void()> done);
+
  private:
   // A state directory in use.
   struct Opened {

@@ -1,26 +1,46 @@
 #include "storage/disk/wal_env.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <map>
 #include <mutex>
 #include <string>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
+#include "common/file.h"
 #include "rocksdb/file_system.h"
+#include "storage/disk/lost_files.h"
 
 namespace cairn::storage {
 
 namespace {
 
+struct WatchedWal {
+  std::atomic<bool> has_records = false;
+  std::atomic<bool> was_emptied = false;
+};
+
+// Later writes go to their old offsets, so an emptied file may have its size again, but begins with zeros.
+bool LacksFirstRecord(const std::string& path) {
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  uint64_t header = 0;
+  return file.valid() && pread(file.get(), &header, sizeof header, 0) >= 0 && header == 0;
+}
+
 class WalWithoutIdleSyncs final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
+  WalWithoutIdleSyncs(std::unique_ptr<rocksdb::FSWritableFile> file, std::shared_ptr<WatchedWal> watched)
+      : FSWritableFileOwnerWrapper(std::move(file)), watched_(std::move(watched)) {}
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status = target()->Append(data, options, debug);
+    if (status.ok() && !data.empty()) watched_->has_records = true;
     needs_sync_ = true;
     return status;
   }
@@ -40,6 +60,7 @@ class WalWithoutIdleSyncs final : public rocksdb::FSWritableFileOwnerWrapper {
   }
 
  private:
+  const std::shared_ptr<WatchedWal> watched_;
   std::atomic<bool> needs_sync_ = true;
 };
 
@@ -57,12 +78,41 @@ class WalEnv::Files final : public rocksdb::FileSystemWrapper {
     constexpr std::chrono::milliseconds kPause{50};
     for (bool told = false;; told = true) {
       rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
-      if (status.ok()) *file = std::make_unique<WalWithoutIdleSyncs>(std::move(*file));
+      if (status.ok()) *file = std::make_unique<WalWithoutIdleSyncs>(std::move(*file), Watch(path));
       if (!status.IsNoSpace()) return status;
       std::unique_lock lock(mutex_);
       if (on_full_ == nullptr) return status;
       if (!told) on_full_(status);
       changed_.wait_for(lock, kPause);
+    }
+  }
+
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    Forget(path);
+    return target()->DeleteFile(path, options, debug);
+  }
+
+  void Forget(const std::string& path) {
+    const std::lock_guard lock(mutex_);
+    wals_.erase(path);
+  }
+
+  std::string FindLost() {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [path, wal] : wals_) {
+      if (wal->was_emptied || IsFileGone(path)) return path;
+    }
+    return "";
+  }
+
+  // Reads without the lock, so that no sync waits for it.
+  void MarkEmptied() {
+    std::unique_lock lock(mutex_);
+    const auto wals = wals_;
+    lock.unlock();
+    for (const auto& [path, wal] : wals) {
+      if (wal->has_records && LacksFirstRecord(path)) wal->was_emptied = true;
     }
   }
 
@@ -73,7 +123,13 @@ class WalEnv::Files final : public rocksdb::FileSystemWrapper {
   }
 
  private:
+  std::shared_ptr<WatchedWal> Watch(const std::string& path) {
+    const std::lock_guard lock(mutex_);
+    return wals_[path] = std::make_shared<WatchedWal>();
+  }
+
   std::mutex mutex_;
+  std::map<std::string, std::shared_ptr<WatchedWal>> wals_ ABSL_GUARDED_BY(mutex_);
   std::condition_variable changed_;
   OnFull on_full_ ABSL_GUARDED_BY(mutex_);  // null: nobody waits
 };
@@ -85,6 +141,13 @@ WalEnv::WalEnv(rocksdb::Env* base)
 }
 
 void WalEnv::BeginWaiting(OnFull on_full) { files_->SetOnFull(std::move(on_full)); }
+
+std::string WalEnv::FindLostWal(bool reads_files) {
+  if (reads_files) files_->MarkEmptied();
+  return files_->FindLost();
+}
+
+void WalEnv::ForgetWal(const std::string& path) { files_->Forget(path); }
 
 void WalEnv::EndWaiting() { files_->SetOnFull(nullptr); }
 

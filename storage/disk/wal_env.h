@@ -8,12 +8,15 @@
 // fails,
 //   RocksDB 7.8 can abort in the next write instead of returning an error.
 //
+// It also knows which WALs the database uses, and notices when another program removes one.
+//
 // Thread safety: safe. The environment must outlive its database.
 #ifndef CAIRN_STORAGE_DISK_WAL_ENV_H_
 #define CAIRN_STORAGE_DISK_WAL_ENV_H_
 
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "rocksdb/env.h"
 
@@ -29,6 +32,12 @@ class WalEnv final : public rocksdb::EnvWrapper {
   void BeginWaiting(OnFull on_full);
   // Makes such threads return their error again, so that the database can close.
   void EndWaiting();
+
+  // Returns the path of a WAL that is gone, or nothing. `reads_files` also finds one that was emptied or
+  // replaced, and later calls then return that one too.
+  std::string FindLostWal(bool reads_files);
+  // The database no longer needs this WAL.
+  void ForgetWal(const std::string& path);
 
  private:
   class Files;

@@ -5,6 +5,7 @@
 
 #include <span>
 #include <string>
+#include <utility>
 
 #include "common/check.h"
 #include "storage/mvcc/txn_range_bytes.h"
@@ -19,6 +20,7 @@ class AnswerBuilder {
   void Reset(size_t store_bytes) {
     bytes_ = 0;
     reading_ = absl::ZeroDuration();
+    has_free_range_ = true;
     ranges_ = TxnRangeBytes(store_bytes);
     error_ = ClientError::kOk;
   }
@@ -41,9 +43,11 @@ class AnswerBuilder {
     if (HasRoomForRange(bytes)) ranges_.Add(bytes);
   }
   // Store::WorkOf() counts only live keys, but a range at an earlier revision also visits the deleted ones.
-  void CountReading(absl::Duration estimate) {
+  // The first such range is free, and the others may together read the store once more.
+  bool TakeFreeRange() { return std::exchange(has_free_range_, false); }
+  void CountReading(absl::Duration estimate, absl::Duration of_store) {
     reading_ += estimate;
-    if (ok() && reading_ > kLongestReading) error_ = ClientError::kTxnReadsTooLong;
+    if (ok() && reading_ > kLongestReading + of_store) error_ = ClientError::kTxnReadsTooLong;
   }
   bool Fetch(std::span<Item> items) {
     if (!values_.FetchAll(items).ok()) SetDamaged();
@@ -70,6 +74,7 @@ class AnswerBuilder {
   size_t bytes_ = 0;  // of the finished operations of a transaction
   TxnRangeBytes ranges_{0};
   absl::Duration reading_;
+  bool has_free_range_ = true;
   ClientError error_ = ClientError::kOk;
 };
 

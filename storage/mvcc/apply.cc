@@ -74,7 +74,7 @@ void StoreImpl::EndTxn(WriteTxn* txn, Outcome* outcome) {
   newest_event_ = {Revision(applied_.revision), txn->changes - 1};
   checkpointer_.CountEvents(txn->changes);
   flusher_.Count(txn->changes);
-  outcome->events.push_back({Revision(applied_.revision), std::move(txn->events)});
+  outcome->events.push_back({Revision(applied_.revision), std::move(txn->events), std::move(txn->tail)});
 }
 
 void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* outcome) {
@@ -170,7 +170,7 @@ ClientError StoreImpl::ApplyPut(const etcdserverpb::PutRequest& request, std::st
   if (!leases_.MayAttach(request.lease())) return ClientError::kLeaseNotFound;
   if (request.ignore_value() || request.ignore_lease()) {
     const KeyRecord* record = index_.Find(request.key());
-    if (record == nullptr || !record->newest.live()) return ClientError::kKeyNotFound;
+    if (record == nullptr || !record->live()) return ClientError::kKeyNotFound;
   }
   RunPut(request, body, txn);
   return ClientError::kOk;
@@ -215,16 +215,14 @@ void StoreImpl::GrantLease(int64_t id, int64_t ttl_s, Outcome* outcome) {
 // tables the tables' rules decide.
 void StoreImpl::RemoveLease(int64_t id, Outcome* outcome) {
   const Lease* lease = leases_.Find(id);
-  std::vector<const KeyRecord*> records;
-  for (const KeyRecord* record : lease->keys) {
-    if (record->space == Space::kEtcd) records.push_back(record);
-  }
-  std::sort(records.begin(), records.end(),
-            [](const KeyRecord* a, const KeyRecord* b) { return a->key() < b->key(); });
-  const std::vector<std::string> of_tables = leases_.SortedKeys(id, Space::kSystem);
+  std::vector<const KeyRecord*> records(lease->keys.begin(), lease->keys.end());
+  std::sort(records.begin(), records.end(), [](const KeyRecord* a, const KeyRecord* b) {
+    return a->space != b->space ? a->space < b->space : a->key() < b->key();
+  });
   WriteTxn txn(applied_.revision);
-  for (const KeyRecord* record : records) DeleteKey(record, &txn);
-  if (!of_tables.empty()) ExpireRecords(of_tables, &txn, outcome);
+  auto next = records.begin();
+  for (; next != records.end() && (*next)->space == Space::kEtcd; ++next) DeleteKey(*next, &txn);
+  if (next != records.end()) ExpireRecords({next, records.end()}, &txn, outcome);
   EndTxn(&txn, outcome);
   ExpireToken(id, outcome);
   ForgetLease(id, outcome);

@@ -63,6 +63,7 @@ void StoreImpl::ExpireToken(int64_t lease, Outcome* outcome) {
 }
 
 bool StoreImpl::AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const {
+  if (!has_index_) return false;
   const Lease* found = leases_.Find(lease);
   return found == nullptr ||
          std::all_of(found->keys.begin(), found->keys.end(), [&](const KeyRecord* record) {
@@ -72,10 +73,11 @@ bool StoreImpl::AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string
 
 bool StoreImpl::AllKeysOfSession(std::string_view session,
                                  absl::FunctionRef<bool(std::string_view key)> test) const {
+  if (!has_index_) return false;
   const std::string prefix = KeysOfSessions().held(session);
   auto cursor = state_.keys.of(Space::kSystem).Seek(prefix);
   for (; cursor.Valid() && cursor.record()->key().starts_with(prefix); cursor.Next()) {
-    if (cursor.record()->newest.live() && !test(cursor.record()->key().substr(prefix.size()))) return false;
+    if (cursor.record()->live() && !test(cursor.record()->key().substr(prefix.size()))) return false;
   }
   return true;
 }
@@ -84,7 +86,7 @@ std::string_view StoreImpl::CreatorOfSession(std::string_view session) const {
   const std::string prefix = KeysOfSessions().creator(session);
   auto cursor = state_.keys.of(Space::kSystem).Seek(prefix);
   for (; cursor.Valid() && cursor.record()->key().starts_with(prefix); cursor.Next()) {
-    if (cursor.record()->newest.live()) return cursor.record()->key().substr(prefix.size());
+    if (cursor.record()->live()) return cursor.record()->key().substr(prefix.size());
   }
   return {};
 }

@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <utility>
 
-#include "absl/container/inlined_vector.h"
 #include "storage/mvcc/wire.h"
 #include "storage/ports/coding.h"
 
@@ -66,12 +65,7 @@ bool ReadRecords(std::string_view in, std::string* last_key, std::vector<KeyReco
     for (uint64_t i = 0; i < versions; ++i) {
       KeyVersion version;
       if (!ReadVersion(&in, &version)) return false;
-      if (i + 1 == versions) {
-        record->newest = version;
-      } else {
-        if (record->history == nullptr) record->history = new History();
-        record->history->Push(version);
-      }
+      record->Push(version);
     }
   }
   return true;
@@ -151,11 +145,8 @@ void CheckpointEncoder::Add(const KeyRecord& record) {
     space_ = record.space;
     last_key_.clear();
   }
-  absl::InlinedVector<KeyVersion, 4> versions;
-  if (record.history != nullptr) versions.assign(record.history->begin(), record.history->end());
-  versions.push_back(record.newest);
-  while (!versions.empty() && versions.back().mod > header_.revision) versions.pop_back();
-  if (versions.empty()) return;
+  const size_t versions = record.LowerBound({Revision(header_.revision + 1), 0});
+  if (versions == 0) return;
   const std::string_view key = record.key();
   const auto shared = static_cast<size_t>(
       std::mismatch(key.begin(), key.end(), last_key_.begin(), last_key_.end()).first - key.begin());
@@ -163,8 +154,8 @@ void CheckpointEncoder::Add(const KeyRecord& record) {
   AppendVarint(&payload_, key.size() - shared);
   payload_.append(key.substr(shared));
   last_key_.assign(key);
-  AppendVarint(&payload_, versions.size());
-  for (const KeyVersion& version : versions) AppendVersion(&payload_, version);
+  AppendVarint(&payload_, versions);
+  for (size_t i = 0; i < versions; ++i) AppendVersion(&payload_, record.version(i));
   ++keys_;
   if (payload_.size() >= kChunkBytes) CloseRecords();
 }
@@ -194,7 +185,7 @@ void CheckpointRecords::Delete() {
   }
 }
 
-absl::Status DecodeCheckpoint(std::string_view bytes, uint64_t database_id, CheckpointHeader* header,
+absl::Status DecodeCheckpoint(BlobReader& blob, uint64_t database_id, CheckpointHeader* header,
                               CheckpointRecords* records, DeadRevisions* dead) {
   const auto refuse = [&](absl::Status status) {
     records->Delete();
@@ -202,16 +193,19 @@ absl::Status DecodeCheckpoint(std::string_view bytes, uint64_t database_id, Chec
   };
   std::string last_key, last_system_key;
   for (uint64_t chunk = 0;; ++chunk) {
-    if (bytes.size() < kChunkHeaderBytes) return refuse(absl::DataLossError("index checkpoint is cut short"));
-    const size_t size = LoadLittle32(bytes.data());
-    const uint64_t checksum = LoadLittle64(bytes.data() + 4);
-    bytes.remove_prefix(kChunkHeaderBytes);
+    absl::StatusOr<std::string_view> read = blob.Next(kChunkHeaderBytes);
+    if (!read.ok()) return refuse(read.status());
+    if (read->size() < kChunkHeaderBytes) return refuse(absl::DataLossError("index checkpoint is cut short"));
+    const size_t size = LoadLittle32(read->data());
+    const uint64_t checksum = LoadLittle64(read->data() + 4);
+    read = blob.Next(size);
+    if (!read.ok()) return refuse(read.status());
+    const std::string_view bytes = *read;
     if (size == 0 || size > bytes.size() || XXH3_64bits_withSeed(bytes.data(), size, chunk) != checksum) {
       return refuse(absl::DataLossError("a chunk of the index checkpoint is damaged"));
     }
     std::string_view payload = bytes.substr(0, size - 1);
     const char kind = bytes[size - 1];
-    bytes.remove_prefix(size);
     bool good = (chunk == 0) == (kind == kHeaderChunk);
     uint64_t keys = 0;
     switch (kind) {
@@ -233,7 +227,7 @@ absl::Status DecodeCheckpoint(std::string_view bytes, uint64_t database_id, Chec
         good = good && ReadPositions(payload, &dead->tombstones);
         break;
       case kEndChunk:
-        if (good && bytes.empty() && ReadVarint(&payload, &keys) &&
+        if (good && blob.left() == 0 && ReadVarint(&payload, &keys) &&
             keys == records->etcd.size() + records->system.size())
           return absl::OkStatus();
         good = false;

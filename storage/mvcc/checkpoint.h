@@ -63,8 +63,13 @@ struct CheckpointRecords {
 
 // DATA_LOSS: torn or rotten. FAILED_PRECONDITION: another database's, or of a newer format. On success the
 // caller owns the records.
-absl::Status DecodeCheckpoint(std::string_view bytes, uint64_t database_id, CheckpointHeader* header,
+absl::Status DecodeCheckpoint(BlobReader& blob, uint64_t database_id, CheckpointHeader* header,
                               CheckpointRecords* records, DeadRevisions* dead);
+inline absl::Status DecodeCheckpoint(std::string_view bytes, uint64_t database_id, CheckpointHeader* header,
+                                     CheckpointRecords* records, DeadRevisions* dead) {
+  LoadedBlob blob{std::string(bytes)};
+  return DecodeCheckpoint(blob, database_id, header, records, dead);
+}
 
 }  // namespace cairn::storage
 

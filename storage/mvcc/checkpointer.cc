@@ -69,9 +69,9 @@ absl::Status Checkpointer::LoadIndex(DeadRevisions* unremoved) {
     CheckpointHeader header;
     CheckpointRecords records;
     DeadRevisions dead;
-    absl::StatusOr<std::string> bytes = blobs_.Read(names.back());
-    absl::Status status = bytes.status();
-    if (status.ok()) status = DecodeCheckpoint(*bytes, state_.options.database_id, &header, &records, &dead);
+    const absl::StatusOr<std::unique_ptr<BlobReader>> blob = blobs_.OpenReader(names.back());
+    absl::Status status = blob.status();
+    if (status.ok()) status = DecodeCheckpoint(**blob, state_.options.database_id, &header, &records, &dead);
     if (status.ok() && header.applied_index <= state_.committed.applied_index) {
       state_.keys.of(Space::kEtcd).Load(std::move(records.etcd));
       state_.keys.of(Space::kSystem).Load(std::move(records.system));

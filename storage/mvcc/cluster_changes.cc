@@ -152,8 +152,22 @@ std::vector<etcdserverpb::AlarmMember> StoreImpl::Alarms() const {
 
 ClientError StoreImpl::ApplyAlarmChange(const cairn::internal::AlarmChange& change, std::string* body,
                                         Outcome* outcome) {
+  using Change = cairn::internal::AlarmChange;
+  MemberTable& members = state_.cluster.members;
+  const MemberTable::Record* member = members.FindMember(change.member_id());
+  const bool has_author = level() >= Level::kFairGuards && change.type() == etcdserverpb::NOSPACE &&
+                          member != nullptr && change.author() != Change::UNKNOWN;
+  if (has_author) {
+    if (change.author() == Change::MEMBER && member->space_alarm() == Change::OPERATOR)
+      return ClientError::kOk;
+    if (change.author() == Change::LEADER && member->space_alarm() != Change::MEMBER) return ClientError::kOk;
+  }
   if (change.clear()) {
     ClearAlarms(change.member_id(), change.type(), body, outcome);
+    if (has_author)
+      members.SetSpaceAlarm(change.member_id(),
+                            change.author() == Change::LEADER ? Change::LEADER : Change::UNKNOWN);
+    StoreMembers(outcome);
     return ClientError::kOk;
   }
   if (change.type() != etcdserverpb::NOSPACE && change.type() != etcdserverpb::CORRUPT)
@@ -166,6 +180,8 @@ ClientError StoreImpl::ApplyAlarmChange(const cairn::internal::AlarmChange& chan
     PutMeta(AlarmKey(alarm), "\x01");
     outcome->alarms_changed = true;
   }
+  if (has_author) members.SetSpaceAlarm(change.member_id(), change.author());
+  StoreMembers(outcome);
   AppendAlarm(body, alarm);
   return ClientError::kOk;
 }
@@ -178,6 +194,8 @@ void StoreImpl::ClearAlarms(uint64_t member, etcdserverpb::AlarmType type, std::
       continue;
     }
     DeleteMeta(AlarmKey(*it));
+    if (it->second == etcdserverpb::NOSPACE)
+      state_.cluster.members.SetSpaceAlarm(it->first, cairn::internal::AlarmChange::UNKNOWN);
     AppendAlarm(body, *it);
     it = state_.cluster.alarms.erase(it);
     outcome->alarms_changed = true;

@@ -69,7 +69,7 @@ struct CountedTree::Node {
   static Entry Summary(Node* node) {
     Entry entry{node, node->size > 0 ? node->first() : nullptr, 0};
     for (int i = 0; i < node->size; ++i) {
-      entry.live += node->is_leaf ? (node->records[i]->newest.live() ? 1 : 0) : node->entries[i].live;
+      entry.live += node->is_leaf ? (node->records[i]->live() ? 1 : 0) : node->entries[i].live;
     }
     return entry;
   }
@@ -223,7 +223,7 @@ void CountedTree::EraseFrom(Node* node, std::string_view key) {
   if (node->is_leaf) {
     const int at = node->LowerBound(key);
     CAIRN_CHECK(at < node->size && node->records[at]->key() == key) << "erased key is not in the index";
-    CAIRN_CHECK(!node->records[at]->newest.live()) << "erased key is live";
+    CAIRN_CHECK(!node->records[at]->live()) << "erased key is live";
     std::copy(node->records + at + 1, node->records + node->size, node->records + at);
     --node->size;
     return;
@@ -295,7 +295,7 @@ uint64_t CountedTree::LiveBefore(std::string_view key) const {
     node = node->entries[at].child;
   }
   const int at = node->LowerBound(key);
-  for (int i = 0; i < at; ++i) live += node->records[i]->newest.live() ? 1 : 0;
+  for (int i = 0; i < at; ++i) live += node->records[i]->live() ? 1 : 0;
   return live;
 }
 
@@ -341,7 +341,7 @@ CountedTree::Cursor CountedTree::SeekLive(std::string_view key) const {
   }
   Cursor cursor;
   cursor.leaf_ = node;
-  while (!cursor.record()->newest.live() || skip-- > 0) ++cursor.at_;
+  while (!cursor.record()->live() || skip-- > 0) ++cursor.at_;
   return cursor;
 }
 

@@ -40,6 +40,12 @@ class CountedTree {
   // Replaces the content by records in ascending order.
   void BulkLoad(std::vector<KeyRecord*> sorted);
 
+  void Swap(CountedTree& other) {
+    std::swap(root_, other.root_);
+    std::swap(live_, other.live_);
+    std::swap(size_, other.size_);
+  }
+
   // Live keys in [begin, end), or all from `begin` on.
   uint64_t CountLive(std::string_view begin, std::string_view end, bool to_the_end) const;
 

@@ -13,11 +13,13 @@ constexpr size_t kScanBytes = 1 << 20;  // the revision that reaches it is read 
 constexpr size_t kChunksKept = 8;
 
 // Blocks. Reads whole revisions of [from, to].
-void ReadChunk(const StateEngine& engine, int64_t to, EventChunk* chunk) {
+void ReadChunk(const StateEngine& engine, int64_t to, size_t deletion_bytes, EventChunk* chunk) {
   const EventKey begin = EncodeEventKey({Revision(chunk->from), 0});
   const EventKey end = EncodeEventKey({Revision(to + 1), 0});
   auto events = engine.Scan(Family::kEvents, View(begin), View(end));
   size_t bytes = 0;
+  size_t deleted = 0;  // in the current revision
+  std::shared_ptr<StoredTail> tail;
   chunk->end = to + 1;
   for (; events->Valid(); events->Next()) {
     EventPosition position;
@@ -31,15 +33,18 @@ void ReadChunk(const StateEngine& engine, int64_t to, EventChunk* chunk) {
         return;
       }
       chunk->revisions.push_back({position.main, {}});
+      deleted = 0;
+      tail = nullptr;
     }
-    Event event;
-    event.is_delete = record.is_delete;
-    event.space = record.space;
-    event.wire = std::make_shared<const std::string>(record.wire);
-    event.key = KeyOfEventWire(*event.wire);
-    event.previous = record.previous;
+    const std::string_view key = KeyOfEventWire(record.wire);
+    if (record.is_delete && tail == nullptr && (deleted += MemoryOfDeletionEvent(key)) > deletion_bytes)
+      chunk->revisions.back().tail = tail = std::make_shared<StoredTail>(engine, position);
     bytes += record.wire.size() + sizeof(Event);
-    chunk->revisions.back().events.push_back(std::move(event));
+    if (tail != nullptr) {
+      tail->Note(record.space, key);
+    } else {
+      chunk->revisions.back().events.push_back(StoredTail::EventOf(record));
+    }
   }
   chunk->status = events->status();
 }
@@ -107,12 +112,14 @@ absl::StatusOr<Revision> StoreImpl::ScanEvents(Revision from, Revision to, absl:
         if (oldest != chunks_.end()) chunks_.erase(oldest);
       }
       chunks_.push_back(chunk);
-      state_.offload([chunk, engine = &state_.engine,
-                      last = revision().value()] { ReadChunk(*engine, last, chunk.get()); },
-                     lifetime_.Guard([chunk] {
-                       chunk->ready = true;
-                       for (auto& waiter : std::exchange(chunk->waiters, {})) waiter();
-                     }));
+      state_.offload(
+          [chunk, engine = &state_.engine, last = revision().value(), limit = state_.options.deletion_bytes] {
+            ReadChunk(*engine, last, limit, chunk.get());
+          },
+          lifetime_.Guard([chunk] {
+            chunk->ready = true;
+            for (auto& waiter : std::exchange(chunk->waiters, {})) waiter();
+          }));
       return absl::UnavailableError("reading the event log");
     }
     const std::shared_ptr<EventChunk> chunk = *it;
@@ -148,14 +155,10 @@ std::shared_ptr<const std::string> StoreImpl::KeyValueAt(Space space, EventPosit
   // What is still on disk may be gone logically; members must not differ in what they show.
   const KeyRecord* record = state_.keys.of(space).Find(event.key);
   if (record == nullptr) return nullptr;
-  const auto is_it = [&](const KeyVersion& version) { return version.position() == position; };
-  if (!is_it(record->newest)) {
-    if (record->history == nullptr) return nullptr;
-    const KeyVersion* at = record->history->LowerBound(position);
-    if (at == record->history->end() || !is_it(*at)) return nullptr;
-    const KeyVersion& next = at + 1 == record->history->end() ? record->newest : at[1];
-    if (next.mod <= state_.committed.compact_revision) return nullptr;
-  }
+  const size_t at = record->LowerBound(position);
+  if (at == record->versions() || record->version(at).position() != position) return nullptr;
+  if (at + 1 < record->versions() && record->version(at + 1).mod <= state_.committed.compact_revision)
+    return nullptr;
   return std::make_shared<const std::string>(event.key_value);
 }
 

@@ -82,26 +82,24 @@ class HashKvRun : public ReadRun {
   // Versions after the compact revision, and the one that is live at it. False: the batch is full, and the
   // record's next one is at next_version_: a key that is written all the time may have millions.
   bool AddVersions(const KeyRecord* record) {
-    const KeyVersion* at_compact = record->At(std::max<int64_t>(compact_, 0));
-    if (at_compact != nullptr) next_version_ = std::max(next_version_, at_compact->position());
+    const std::optional<KeyVersion> at_compact = record->At(std::max<int64_t>(compact_, 0));
+    if (at_compact.has_value()) next_version_ = std::max(next_version_, at_compact->position());
     const auto add = [&](const KeyVersion& version) {
       if (items_.size() >= kBatchItems || item_bytes_ >= kBatchBytes) {
         next_version_ = version.position();
         return false;
       }
-      if (version.mod > compact_ || (&version == at_compact && version.live())) {
+      if (version.mod > compact_ || (version == at_compact && version.live())) {
         items_.push_back({record, version, nullptr});
         item_bytes_ += version.value_bytes;
       }
       return true;
     };
-    if (record->history != nullptr) {
-      const KeyVersion* version = record->history->LowerBound(next_version_);
-      for (; version != record->history->end() && version->mod <= revision_; ++version) {
-        if (!add(*version)) return false;
-      }
+    for (size_t at = record->LowerBound(next_version_); at < record->versions(); ++at) {
+      const KeyVersion version = record->version(at);
+      if (version.mod > revision_) break;
+      if (!add(version)) return false;
     }
-    if (record->newest.mod <= revision_ && !add(record->newest)) return false;
     next_version_ = EventPosition();
     return true;
   }

@@ -12,6 +12,7 @@
 #include <deque>
 #include <functional>
 #include <limits>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -68,7 +69,7 @@ class KeyIndex {
   uint64_t live_bytes() const { return live_bytes_; }  // of keys and values
   uint64_t key_bytes() const { return key_bytes_; }    // including deleted keys that are still known
   uint64_t old_versions() const { return changes_.size(); }
-  uint64_t history_bytes() const { return history_bytes_; }  // an estimate for the disk
+  HistorySize history() const { return history_; }
   // Add prefixes only after Load().
   PrefixSums& sums() { return sums_; }
   bool CountPrefixes(WorkBudget* budget) { return sums_.Count(tree_, budget); }
@@ -80,30 +81,29 @@ class KeyIndex {
   bool Pruned(int64_t threshold) const { return oldest_change() > threshold; }
   // Revision of the oldest change that Prune has not seen; the greatest number there is when there is none.
   int64_t oldest_change() const {
-    return changes_.empty() ? std::numeric_limits<int64_t>::max() : changes_.front().main;
+    if (changes_.empty()) return std::numeric_limits<int64_t>::max();
+    return changes_.front()->version(changes_.front()->begins_deleted ? 0 : 1).mod;
   }
 
   // Replaces everything by these records, ascending, each complete with its history.
   void Load(std::vector<KeyRecord*> sorted);
+  // Empties the index, but keeps its sums of bytes. The result owns the records, and any thread may destroy
+  // it.
+  std::shared_ptr<void> Release();
 
  private:
-  // A change that superseded an older version of `record`, or ended its life.
-  struct Change {
-    int64_t main;
-    uint32_t sub;
-    KeyRecord* record;
-  };
-
   void Supersede(KeyRecord* record, bool fresh, const KeyVersion& version);
+  void AddHistory(const KeyRecord& record, HistorySize added);
 
   const Space space_;
   CountedTree tree_;
   KeyTable table_;  // of the tree's records
-  std::deque<Change> changes_;
+  // One entry for each version that has superseded another or is a deletion, in the order of their positions.
+  std::deque<KeyRecord*> changes_;
   uint64_t live_bytes_ = 0;
   int64_t last_deletion_ = 0;
   uint64_t key_bytes_ = 0;
-  uint64_t history_bytes_ = 0;
+  HistorySize history_;
   PrefixSums sums_;
 };
 

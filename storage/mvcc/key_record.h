@@ -1,12 +1,14 @@
 // What the key index knows of one key: its newest version, and the older ones that can still be read.
 //
 // Thread safety: none; belongs to the key index.
-// Memory:        one allocation a key, the key's bytes inline; a History only for keys that have one.
+// Memory:        one allocation a key, the key's bytes inline; a History only for keys that were put
+//                more than once. A deletion allocates nothing.
 #ifndef CAIRN_STORAGE_MVCC_KEY_RECORD_H_
 #define CAIRN_STORAGE_MVCC_KEY_RECORD_H_
 
-#include <algorithm>
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -28,41 +30,10 @@ struct KeyVersion {
   bool operator==(const KeyVersion&) const = default;
 };
 
-// Older versions, oldest first. The front goes away as compaction advances.
-class History {
+// The versions of a key are, oldest first: those in its History, `last_`, and perhaps a deletion.
+class KeyRecord {
  public:
-  const KeyVersion* begin() const { return entries_.data() + head_; }
-  const KeyVersion* end() const { return entries_.data() + entries_.size(); }
-  bool empty() const { return head_ == entries_.size(); }
-  // The first one at `position` or behind it; end() when there is none.
-  const KeyVersion* LowerBound(EventPosition position) const {
-    return std::lower_bound(begin(), end(), position, [](const KeyVersion& version, EventPosition wanted) {
-      return version.position() < wanted;
-    });
-  }
-  void Push(const KeyVersion& version) { entries_.push_back(version); }
-  void PopFront() {
-    ++head_;
-    // The dropped front is given back once it is the larger part, so a hot key's pruning stays linear.
-    if (head_ * 2 > entries_.size()) {
-      entries_.erase(entries_.begin(), entries_.begin() + static_cast<int64_t>(head_));
-      entries_.shrink_to_fit();
-      head_ = 0;
-    }
-  }
-
- private:
-  std::vector<KeyVersion> entries_;
-  size_t head_ = 0;
-};
-
-struct KeyRecord {
-  KeyVersion newest;  // version 0 and mod 0: a record that was just made
-  History* history = nullptr;
-  uint32_t key_bytes = 0;
-  Space space = Space::kEtcd;  // of the index that it stands in
-
-  // Allocates the record with a copy of the key behind it.
+  // Allocates the record with a copy of the key behind it. It has no version yet.
   static KeyRecord* New(std::string_view key);
   static void Delete(KeyRecord* record);
 
@@ -70,15 +41,71 @@ struct KeyRecord {
     return {reinterpret_cast<const char*>(this) + sizeof(KeyRecord), key_bytes};
   }
 
-  // The version a reader at `revision` sees, tombstones included; nullptr when the key was not yet born.
-  const KeyVersion* At(int64_t revision) const {
-    if (newest.mod <= revision) return newest.mod == 0 ? nullptr : &newest;
-    return AtOlder(revision);
+  bool live() const { return !has_deletion_ && last_.live(); }
+  KeyVersion newest() const { return has_deletion_ ? Deletion() : last_; }
+  size_t versions() const { return older().size() + (last_.mod != 0 ? 1 : 0) + (has_deletion_ ? 1 : 0); }
+  // Number 0 is the oldest.
+  KeyVersion version(size_t number) const;
+  // Returns the number of the first version at `position` or behind it, or versions().
+  size_t LowerBound(EventPosition position) const;
+
+  // The version a reader at `revision` sees, tombstones included; nothing when the key was not yet born.
+  std::optional<KeyVersion> At(int64_t revision) const {
+    if (!has_deletion_ && last_.mod <= revision && last_.mod != 0) return last_;
+    return Search(revision);
   }
 
+  void Push(const KeyVersion& version);
+  // A newer version must exist.
+  void PopOldest();
+
  private:
-  const KeyVersion* AtOlder(int64_t revision) const;
+  static constexpr int kSubBits = 27;
+
+  struct History {
+    std::vector<KeyVersion> entries = {};
+    size_t head = 0;  // The entries before it have been popped.
+    int64_t deleted_at = 0;
+  };
+
+  std::span<const KeyVersion> older() const {
+    if (!has_history_) return {};
+    return std::span(history_->entries).subspan(history_->head);
+  }
+  KeyVersion Deletion() const {
+    return {.mod = has_history_ ? history_->deleted_at : deleted_at_, .sub = deletion_sub_};
+  }
+  std::optional<KeyVersion> Search(int64_t revision) const;
+
+  KeyVersion last_;
+  union {
+    int64_t deleted_at_ = 0;
+    History* history_;  // if has_history_
+  };
+  uint32_t deletion_sub_ : kSubBits = 0;
+  bool has_deletion_ : 1 = false;
+  bool has_history_ : 1 = false;
+
+ public:
+  // The index sets these two. The first says that the oldest version is a deletion that Prune() has yet to
+  // see.
+  bool begins_deleted : 1 = false;
+  Space space : 2 = Space::kEtcd;
+  uint32_t key_bytes = 0;
 };
+static_assert(sizeof(KeyRecord) == 56, "every key takes this much memory");
+
+// The estimated memory of a key without its bytes, and of each further version.
+inline constexpr uint64_t kMemoryOfVersion = 112;
+
+// What a compaction would free of this version.
+inline HistorySize HistoryOf(const KeyRecord& record, const KeyVersion& version, bool is_newest) {
+  if (is_newest && version.live()) return {};
+  return {kEventOverhead + record.key_bytes + version.value_bytes,
+          is_newest ? record.key_bytes : kMemoryOfVersion};
+}
+// The same for all versions.
+HistorySize HistoryOf(const KeyRecord& record);
 
 }  // namespace cairn::storage
 

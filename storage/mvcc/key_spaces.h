@@ -20,7 +20,7 @@ class KeySpaces {
 
   uint64_t live_keys() const { return etcd_.live_keys() + system_.live_keys(); }
   uint64_t live_bytes() const { return etcd_.live_bytes() + system_.live_bytes(); }
-  uint64_t history_bytes() const { return etcd_.history_bytes() + system_.history_bytes(); }
+  uint64_t history_bytes() const { return etcd_.history().disk + system_.history().disk; }
 
   // As KeyIndex::Prune, over all spaces in the order of revisions: what is removed from the event log is
   // removed in its order.

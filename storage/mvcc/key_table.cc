@@ -92,7 +92,8 @@ void KeyTable::Move(size_t slots) {
   for (; moved_ < end; ++moved_) {
     // The records lie anywhere in memory, so the next call's records are loaded now.
     if (moved_ + slots < old_.capacity) {
-      const Slot key = (old_.slots[moved_ + slots] & kAddressMask) + offsetof(KeyRecord, key_bytes);
+      const Slot key =
+          (old_.slots[moved_ + slots] & kAddressMask) + sizeof(KeyRecord) - sizeof(KeyRecord::key_bytes);
       for (const Slot line : {key, key + kCacheLineBytes}) __builtin_prefetch(RecordOf(line));
     }
     Slot& slot = old_.slots[moved_];

@@ -40,6 +40,9 @@ class LeaseTable {
 
   // The key's lease goes from `from` to `to`; 0 = none.
   void Move(const KeyRecord* record, int64_t from, int64_t to);
+  void DetachAll() {
+    for (auto& [id, lease] : leases_) lease.keys = decltype(lease.keys)();
+  }
 
   std::vector<std::string> SortedKeys(int64_t id, Space space) const;
   const std::map<int64_t, Lease>& all() const {

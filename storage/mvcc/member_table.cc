@@ -271,6 +271,11 @@ void MemberTable::SetSeen(const cairn::internal::MemberSeen& seen) {
   *Mutable(seen.member_id()) = std::move(record);
 }
 
+void MemberTable::SetSpaceAlarm(uint64_t member_id, cairn::internal::AlarmChange::Author author) {
+  const Record* member = FindMember(member_id);
+  if (member != nullptr && member->space_alarm() != author) Mutable(member_id)->set_space_alarm(author);
+}
+
 void MemberTable::Found(const cairn::internal::ClusterFounding& founding) {
   for (const Record& record : founding.members()) {
     records_[record.member_id()] = record;

@@ -57,6 +57,7 @@ class MemberTable {
   void SetIncarnation(uint64_t id, uint64_t incarnation);
   // Raises what is known of its data directory; nothing happens if it runs on another one.
   void SetSeen(const cairn::internal::MemberSeen& seen);
+  void SetSpaceAlarm(uint64_t member_id, cairn::internal::AlarmChange::Author author);
 
   void Found(const cairn::internal::ClusterFounding& founding);
 

@@ -29,12 +29,29 @@ void PrefixSums::Change(const std::set<std::shared_ptr<QuotaUse>>& removed, std:
 
 void PrefixSums::OnChange(const KeyRecord& record, const KeyVersion& next) {
   // For a key that shrinks, the difference wraps around, and so does the sum.
-  const uint64_t difference = QuotaBytesOf(record, next) - QuotaBytesOf(record, record.newest);
+  const uint64_t difference = QuotaBytesOf(record, next) - QuotaBytesOf(record, record.newest());
   if (difference == 0) return;
   for (const Tracked* one = Find(record.key()); one != nullptr; one = one->outer) {
-    if (!one->uncounted_from.has_value() || record.key() < *one->uncounted_from)
-      one->use->used_bytes += difference;
+    if (one->HasCounted(record.key())) one->use->used_bytes += difference;
   }
+}
+
+void PrefixSums::AddHistory(std::string_view key, HistorySize added) {
+  for (const Tracked* one = Find(key); one != nullptr; one = one->outer) {
+    if (one->HasCounted(key)) one->use->history += added;
+  }
+}
+
+HistorySize PrefixSums::OwnHistory(const Tracked& one) const {
+  if (one.use->uncounted_prefixes != 0) return {};
+  HistorySize own = one.use->history;
+  for (const Tracked* inner = &one + 1;
+       inner != std::to_address(tracked_.end()) && inner->prefix.starts_with(one.prefix); ++inner) {
+    if (inner->outer != &one || inner->use == one.use) continue;
+    own.disk -= std::min(own.disk, inner->use->history.disk);
+    own.memory -= std::min(own.memory, inner->use->history.memory);
+  }
+  return own;
 }
 
 bool PrefixSums::Count(const CountedTree& tree, WorkBudget* budget) {
@@ -49,7 +66,8 @@ bool PrefixSums::Count(const CountedTree& tree, WorkBudget* budget) {
         return true;
       }
       budget->Spend(kVisitKeyNs);
-      one.use->used_bytes += QuotaBytesOf(record, record.newest);
+      one.use->used_bytes += QuotaBytesOf(record, record.newest());
+      one.use->history += HistoryOf(record);
     }
     one.uncounted_from.reset();
     --one.use->uncounted_prefixes;

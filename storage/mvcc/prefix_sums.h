@@ -29,6 +29,10 @@ class PrefixSums {
     std::shared_ptr<QuotaUse> use;
     std::optional<std::string> uncounted_from = prefix;
     const Tracked* outer = nullptr;  // the longest other prefix that this one begins with
+
+    bool HasCounted(std::string_view key) const {
+      return !uncounted_from.has_value() || key < *uncounted_from;
+    }
   };
 
   bool empty() const { return tracked_.empty(); }
@@ -44,6 +48,9 @@ class PrefixSums {
   }
 
   void OnChange(const KeyRecord& record, const KeyVersion& next);
+  void AddHistory(std::string_view key, HistorySize added);
+  // Returns the history of its quota without that of the quotas inside it.
+  HistorySize OwnHistory(const Tracked& one) const;
   // Counts existing keys. Returns true if some are left.
   bool Count(const CountedTree& tree, WorkBudget* budget);
 

@@ -11,7 +11,7 @@ namespace cairn::storage {
 namespace {
 
 void GrowthOfPut(const etcdserverpb::PutRequest& put, GrowthVisitor visit) {
-  if (!put.ignore_value()) visit(Growth::Put(put.key(), put.value().size()));
+  visit(put.ignore_value() ? Growth{Space::kEtcd, put.key(), 0} : Growth::Put(put.key(), put.value().size()));
 }
 
 void GrowthOfTxn(const etcdserverpb::TxnRequest& txn, GrowthVisitor visit) {
@@ -70,7 +70,7 @@ QuotaCharges QuotaSums::ChargesOf(const internal::Command& command, const TableC
     const PrefixSums::Tracked* innermost = index.sums().Find(growth.key);
     if (innermost == nullptr) return;
     const KeyRecord* record = growth.replaces ? index.Find(growth.key) : nullptr;
-    const uint64_t freed = record == nullptr ? 0 : QuotaBytesOf(*record, record->newest);
+    const uint64_t freed = record == nullptr ? 0 : QuotaBytesOf(*record, record->newest());
     if (growth.bytes <= freed) return;
     for (const PrefixSums::Tracked* one = innermost; one != nullptr; one = one->outer) {
       const auto known = std::ranges::find(charges, one->use, &QuotaCharge::use);
@@ -79,6 +79,19 @@ QuotaCharges QuotaSums::ChargesOf(const internal::Command& command, const TableC
     }
   });
   return charges;
+}
+
+const QuotaUse* QuotaSums::WithHistory(const internal::Command& command, const TableCommand* table,
+                                       HistorySize least) const {
+  const QuotaUse* found = nullptr;
+  GrowthOfCommand(command, table, [&](const Growth& growth) {
+    const PrefixSums& sums = keys_.of(growth.space).sums();
+    const PrefixSums::Tracked* innermost = sums.Find(growth.key);
+    if (innermost == nullptr) return;
+    const HistorySize own = sums.OwnHistory(*innermost);
+    if (own.disk >= least.disk || own.memory >= least.memory) found = innermost->use.get();
+  });
+  return found;
 }
 
 }  // namespace cairn::storage

@@ -32,6 +32,9 @@ class QuotaSums {
 
   std::vector<QuotaUse> All() const;
   QuotaCharges ChargesOf(const internal::Command& command, const TableCommand* table) const;
+  // As Store::QuotaWithHistory().
+  const QuotaUse* WithHistory(const internal::Command& command, const TableCommand* table,
+                              HistorySize least) const;
 
  private:
   const AuthTable& table_;

@@ -56,8 +56,9 @@ void ItemScan::Run(const KeyIndex& index, size_t max, WorkBudget* budget, std::v
   if (done_) return;
   if (range_.single) {
     const KeyRecord* record = index.Find(range_.begin);
-    const KeyVersion* version = record == nullptr ? nullptr : record->At(revision_);
-    if (version != nullptr && (tombstones_ || version->live())) items->push_back({record, *version, nullptr});
+    const std::optional<KeyVersion> version = record == nullptr ? std::nullopt : record->At(revision_);
+    if (version.has_value() && (tombstones_ || version->live()))
+      items->push_back({record, *version, nullptr});
     budget->Spend(kVisitKeyNs);
     done_ = true;
     return;
@@ -73,8 +74,8 @@ void ItemScan::Run(const KeyIndex& index, size_t max, WorkBudget* budget, std::v
       return;
     }
     budget->Spend(kVisitKeyNs);
-    const KeyVersion* version = record->At(revision_);
-    if (version == nullptr || !(tombstones_ || version->live())) continue;
+    const std::optional<KeyVersion> version = record->At(revision_);
+    if (!version.has_value() || !(tombstones_ || version->live())) continue;
     items->push_back({record, *version, nullptr});
     value_bytes += version->value_bytes;
   }

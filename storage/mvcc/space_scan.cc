@@ -27,8 +27,8 @@ void AddSizes(const Item& item, TableValue* value) {
     ++value->old_versions;
     value->history_bytes += record.key_bytes + old.value_bytes;
   };
-  if (record.history != nullptr)
-    std::for_each(record.history->begin(), record.history->LowerBound(item.version.position()), add_old);
+  for (size_t at = 0, end = record.LowerBound(item.version.position()); at < end; ++at)
+    add_old(record.version(at));
   if (!item.version.live()) return add_old(item.version);
   value->live_bytes = record.key_bytes + item.version.value_bytes;
 }
@@ -145,9 +145,11 @@ TableValue ToTableValue(const EventView& event) {
 }
 
 absl::StatusOr<std::optional<TableValue>> StoreImpl::FindSystem(std::string_view key) {
+  if (!has_index_) return state_.fatal;
   const KeyRecord* record = state_.keys.of(Space::kSystem).Find(key);
-  const KeyVersion* version = record == nullptr ? nullptr : record->At(state_.committed.revision);
-  if (version == nullptr || !version->live()) return std::nullopt;
+  const std::optional<KeyVersion> version =
+      record == nullptr ? std::nullopt : record->At(state_.committed.revision);
+  if (!version.has_value() || !version->live()) return std::nullopt;
   absl::StatusOr<SharedWire> wire = values_.FetchOne(version->position());
   EventView event;
   if (wire.ok() && !ParseEventWire(**wire, &event)) {

@@ -9,6 +9,7 @@
 #ifndef CAIRN_STORAGE_MVCC_STORE_H_
 #define CAIRN_STORAGE_MVCC_STORE_H_
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -61,10 +62,45 @@ struct Event {
   EventPosition previous;  // where the value before stands; main 0 = there was none
 };
 
+// The later events of a revision that deletes very many keys. It makes them one by one, because together
+// they would take several times the memory of their keys.
+//
+// A tail refers to its store. It is valid until the end of the loop's turn in which it was handed out.
+class EventTail {
+ public:
+  virtual ~EventTail() = default;
+  // Only a tail from Store::ScanEvents() reads the disk, and can fail.
+  virtual absl::Status Visit(Space space, absl::FunctionRef<void(const Event&)> visit) const = 0;
+
+  bool has(Space space) const { return !highest_key(space).empty(); }
+  const std::string& lowest_key(Space space) const { return bounds_[static_cast<size_t>(space)].first; }
+  const std::string& highest_key(Space space) const { return bounds_[static_cast<size_t>(space)].second; }
+  // The store calls this for each event.
+  void Note(Space space, std::string_view key) {
+    auto& [lowest, highest] = bounds_[static_cast<size_t>(space)];
+    if (lowest.empty() || key < lowest) lowest = key;
+    if (key > highest) highest = key;
+  }
+
+ private:
+  std::array<std::pair<std::string, std::string>, 2> bounds_;
+};
+
 // All changes of one revision, in order.
 struct RevisionEvents {
   Revision revision;
-  std::vector<Event> events;
+  std::vector<Event> events;  // Read them with ForEach(), or the tail is missed.
+  std::shared_ptr<const EventTail> tail = nullptr;
+
+  bool HasTail(Space space) const { return tail != nullptr && tail->has(space); }
+  // `visit` must copy an event that it keeps. Returns false if the tail cannot be read.
+  template <typename Visitor>
+  bool ForEach(Space space, const Visitor& visit) const {
+    for (const Event& event : events) {
+      if (event.space == space) visit(event);
+    }
+    return !HasTail(space) || tail->Visit(space, visit).ok();
+  }
 };
 
 // What a command or a read answers. `body` holds the response message's fields without the header; of a
@@ -193,23 +229,33 @@ struct StoreOptions {
   uint64_t flush_bytes = 32 << 20;
   uint64_t checkpoint_min_events =
       200'000;  // write an index checkpoint after so many events (or half the keys, if more)
+  // The events of deletions may take this much memory in one commit. Further ones go into an EventTail.
+  size_t deletion_bytes = 2 << 20;
 };
+
+// What a version takes on the disk beside its key and its value, about.
+inline constexpr uint64_t kEventOverhead = 48;
 
 // Estimates, which change with each write and when compacted history has been removed.
 struct StoreSizes {
   uint64_t history_bytes = 0;         // on the disk
   uint64_t history_memory_bytes = 0;  // a part of the next
   uint64_t memory_bytes = 0;          // of all that grows with the state, including the services' catalogs
+  uint64_t index_bytes = 0;           // the part of it that DropIndex() frees
 };
 
 // What a put, a delete or a transaction would do now, beyond what its own size shows.
 struct WriteWork {
-  // The command would hold the loop for too long. Only its own member reads the answer, so the others could
-  // elect a leader meanwhile.
+  // The command reads the same keys so often that it would hold the loop for long. Only its own member reads
+  // the answer, so the others could elect a leader meanwhile.
   bool reads_too_much = false;
   uint64_t deleted_keys = 0;     // in ranges
   uint64_t rewritten_bytes = 0;  // Puts with `ignore_value` store these again.
+  uint64_t answer_bytes = 0;
 };
+
+// True if Store::Commit() has written a part of a large deletion, and can write the next one at once.
+bool IsCommitUnderWay(const absl::Status& status);
 
 // What every part of a member may know about the store. None of it shows keys or values.
 class StoreStatus {
@@ -366,6 +412,11 @@ class Store : public StoreStatus, public StoreFacts {
   virtual QuotaCharges ChargesOf(const cairn::internal::Command& command,
                                  const TableCommand* table) const = 0;
 
+  // Returns a quota in which the command writes, and whose history has reached one of these sizes, or null.
+  // History counts only for the innermost quota.
+  virtual const QuotaUse* QuotaWithHistory(const cairn::internal::Command& command, const TableCommand* table,
+                                           HistorySize least) const = 0;
+
   // Users, roles and session tokens. The table is ahead of applied_index() between Apply and Commit.
   virtual const AuthTable& auth() const = 0;
 
@@ -381,6 +432,10 @@ class Store : public StoreStatus, public StoreFacts {
   virtual void SetOnBackgroundWork(std::function<void()> wake) = 0;
   // Called on the core loop when physically_compacted_revision() moved.
   virtual void SetOnPhysicallyCompacted(std::function<void()> callback) = 0;
+
+  // Frees the index for that of the next state. From now on, the store must neither apply nor start reads of
+  // keys, and no run may exist. The result owns the memory, and any thread may destroy it.
+  virtual std::shared_ptr<void> DropIndex() = 0;
 
   // The chain over the effects of all entries up to applied_index(): equal on all members, at any batching.
   virtual uint64_t state_hash() const = 0;

@@ -43,12 +43,12 @@ absl::Status StoreImpl::Load() {
     auto cursor = state_.keys.of(space).Seek({});
     for (; cursor.Valid(); cursor.Next()) {
       const KeyRecord* record = cursor.record();
-      if (record->newest.lease == 0) continue;
-      if (leases_.Find(record->newest.lease) == nullptr) {
-        return absl::DataLossError(absl::StrCat("a key is attached to lease ", record->newest.lease,
+      if (record->newest().lease == 0) continue;
+      if (leases_.Find(record->newest().lease) == nullptr) {
+        return absl::DataLossError(absl::StrCat("a key is attached to lease ", record->newest().lease,
                                                 ", which the state database does not know"));
       }
-      leases_.Move(record, 0, record->newest.lease);
+      leases_.Move(record, 0, record->newest().lease);
     }
   }
   return absl::OkStatus();
@@ -101,15 +101,24 @@ std::vector<cairn::internal::MemberRecord> StoreImpl::Members() const {
 }
 
 StoreSizes StoreImpl::sizes() const {
-  constexpr uint64_t kMemoryOfVersion = 112;
   constexpr uint64_t kMemoryOfLease = 256;
   constexpr uint64_t kMemoryOfTableRecord = 1024;
   const KeyIndex& system = state_.keys.of(Space::kSystem);
   const uint64_t history = (index_.old_versions() + system.old_versions()) * kMemoryOfVersion;
   const uint64_t keys = index_.live_keys() * kMemoryOfVersion + index_.key_bytes();
   const uint64_t tables = system.live_keys() * kMemoryOfTableRecord + 2 * system.live_bytes();
-  return {state_.keys.history_bytes(), history,
-          history + keys + tables + leases_.all().size() * kMemoryOfLease};
+  return {state_.keys.history_bytes(), index_.history().memory + system.history().memory,
+          history + keys + tables + system.key_bytes() + leases_.all().size() * kMemoryOfLease,
+          history + keys + system.live_keys() * kMemoryOfVersion + system.key_bytes()};
+}
+
+std::shared_ptr<void> StoreImpl::DropIndex() {
+  has_index_ = false;
+  // This also stops the background work, which would write a checkpoint without keys.
+  state_.fatal = absl::UnavailableError("this member loads a newer state: use another one");
+  leases_.DetachAll();
+  return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(
+      index_.Release(), state_.keys.of(Space::kSystem).Release());
 }
 
 absl::Status StoreImpl::Commit() {
@@ -120,6 +129,9 @@ absl::Status StoreImpl::Commit() {
     PutFamilyRecord({applied_.applied_index, newest_event_, leases_.checksum()}, batch_.get());
   }
   batch_sealed_ = true;
+  if (!tail_writer_.idle()) {
+    if (absl::Status status = tail_writer_.WritePart(); !status.ok()) return status;
+  }
   absl::Status status = state_.engine.Write(*batch_);
   if (!status.ok()) return status;
   const bool compacted = applied_.compact_revision != state_.committed.compact_revision;
@@ -127,6 +139,7 @@ absl::Status StoreImpl::Commit() {
   if (configuration_ != state_.cluster.configuration) configuration_ = state_.cluster.configuration;
   batch_->Clear();
   batch_entries_ = 0;
+  deletion_bytes_ = 0;
   batch_sealed_ = false;
   values_.CachePending();
   // A quota on up to 10,000 keys is exact at once.

@@ -26,6 +26,7 @@
 #include "storage/mvcc/quota_sums.h"
 #include "storage/mvcc/read_parts.h"
 #include "storage/mvcc/store.h"
+#include "storage/mvcc/tail_writer.h"
 #include "storage/mvcc/value_fetcher.h"
 #include "storage/mvcc/write_work.h"
 #include "storage/tables/shared/table_rules.h"
@@ -40,6 +41,7 @@ struct WriteTxn {
   int64_t begin_revision;
   uint32_t changes = 0;
   std::vector<Event> events;
+  std::shared_ptr<AppliedTail> tail;
   OperationCounts operations;
   uint64_t checks = 0;  // reads of a Txn before its first operation
   // What its own reads see, and what its answers carry.
@@ -150,6 +152,11 @@ class StoreImpl : public Store {
   QuotaCharges ChargesOf(const cairn::internal::Command& command, const TableCommand* table) const override {
     return quotas_.ChargesOf(command, table);
   }
+  const QuotaUse* QuotaWithHistory(const cairn::internal::Command& command, const TableCommand* table,
+                                   HistorySize least) const override {
+    return quotas_.WithHistory(command, table, least);
+  }
+  std::shared_ptr<void> DropIndex() override;
 
   // For reads under way.
   ReadSource Source() { return {&index_, &values_, applied_.revision}; }
@@ -184,7 +191,7 @@ class StoreImpl : public Store {
   // What Consul knows of a key of etcd's space goes with the key.
   void ForgetMark(std::string_view key, WriteTxn* txn);
   // What was attached to a lease that has ended.
-  void ExpireRecords(const std::vector<std::string>& keys, WriteTxn* txn, Outcome* outcome);
+  void ExpireRecords(std::span<const KeyRecord* const> records, WriteTxn* txn, Outcome* outcome);
 
   // --- auth_changes.cc
   ClientError ApplyAuth(const cairn::internal::AuthCommand& command, std::string* body, Outcome* outcome);
@@ -215,7 +222,7 @@ class StoreImpl : public Store {
   void RunDeleteRange(const etcdserverpb::DeleteRangeRequest& request, std::string* body, WriteTxn* txn);
   void PutKey(Space space, std::string_view key, std::string_view value, int64_t lease, WriteTxn* txn);
   void DeleteKey(const KeyRecord* record, WriteTxn* txn);
-  void AddChange(bool is_delete, const KeyRecord* record, std::string wire, WriteTxn* txn);
+  void AddChange(const KeyRecord& record, const KeyVersion& version, std::string_view value, WriteTxn* txn);
   void FetchNow(std::span<Item> items);
 
   // --- store_impl.cc
@@ -228,6 +235,7 @@ class StoreImpl : public Store {
 
   StoreState state_;
   KeyIndex& index_ = state_.keys.of(Space::kEtcd);  // what requests of etcd's API see: nothing else
+  bool has_index_ = true;
   LeaseTable leases_;
   QuotaSums quotas_{state_.cluster.auth, state_.keys};
   HistoryByUser history_by_user_;
@@ -238,11 +246,13 @@ class StoreImpl : public Store {
   EventPosition newest_event_;                                    // as in FamilyRecord
   std::unique_ptr<StateBatch> batch_ = state_.engine.NewBatch();  // of Apply, until Commit
   uint64_t batch_entries_ = 0;
+  size_t deletion_bytes_ = 0;  // of the batch
   bool batch_sealed_ = false;  // the state record is in it
   std::string record_buffer_;  // reused
   AnswerBuilder answer_{values_, state_.options.max_answer_bytes};
 
   Flusher flusher_{state_};
+  TailWriter tail_writer_{state_, flusher_};
   Compactor compactor_{state_, flusher_};
   Checkpointer checkpointer_;
   std::vector<std::shared_ptr<EventChunk>> chunks_;  // of the event log, most recently asked for last

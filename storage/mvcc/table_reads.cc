@@ -21,8 +21,8 @@ class StoreImpl::VisibleTables final : public TableReader {
 
   std::optional<TableValue> Get(Space space, std::string_view key) override {
     const KeyRecord* record = store_->state_.keys.of(space).Find(key);
-    const KeyVersion* version = record == nullptr ? nullptr : VisibleVersion(*record);
-    if (version == nullptr) return std::nullopt;
+    const std::optional<KeyVersion> version = record == nullptr ? std::nullopt : VisibleVersion(*record);
+    if (!version.has_value()) return std::nullopt;
     Item item{record, *version, nullptr};
     absl::Status status =
         reads_disk_ ? store_->values_.FetchAll({&item, 1}) : store_->values_.FetchHot({&item, 1});
@@ -43,7 +43,7 @@ class StoreImpl::VisibleTables final : public TableReader {
     if (!IndexIsAhead()) return index.VisitLive(prefix, from, visit);
     auto cursor = index.Seek(std::max(prefix, from));
     for (; cursor.Valid() && cursor.record()->key().starts_with(prefix); cursor.Next()) {
-      if (VisibleVersion(*cursor.record()) != nullptr && !visit(cursor.record()->key())) return;
+      if (VisibleVersion(*cursor.record()).has_value() && !visit(cursor.record()->key())) return;
     }
   }
 
@@ -58,8 +58,8 @@ class StoreImpl::VisibleTables final : public TableReader {
     if (!IndexIsAhead()) return store_->leases_.SortedKeys(lease, Space::kSystem);
     std::vector<std::string> keys;
     for (auto cursor = store_->state_.keys.of(Space::kSystem).Seek({}); cursor.Valid(); cursor.Next()) {
-      const KeyVersion* version = VisibleVersion(*cursor.record());
-      if (version != nullptr && version->lease == lease) keys.emplace_back(cursor.record()->key());
+      const std::optional<KeyVersion> version = VisibleVersion(*cursor.record());
+      if (version.has_value() && version->lease == lease) keys.emplace_back(cursor.record()->key());
     }
     return keys;
   }
@@ -72,9 +72,9 @@ class StoreImpl::VisibleTables final : public TableReader {
   // visible yet.
   bool IndexIsAhead() const { return store_->applied_.revision != store_->state_.committed.revision; }
 
-  const KeyVersion* VisibleVersion(const KeyRecord& record) const {
-    const KeyVersion* version = record.At(store_->state_.committed.revision);
-    return version != nullptr && version->live() ? version : nullptr;
+  std::optional<KeyVersion> VisibleVersion(const KeyRecord& record) const {
+    const std::optional<KeyVersion> version = record.At(store_->state_.committed.revision);
+    return version.has_value() && version->live() ? version : std::nullopt;
   }
 
   StoreImpl* const store_;
@@ -83,6 +83,7 @@ class StoreImpl::VisibleTables final : public TableReader {
 };
 
 absl::Status StoreImpl::ReadTables(absl::FunctionRef<void(TableReader&)> read, std::function<void()> wake) {
+  if (!has_index_) return absl::AbortedError(state_.fatal.message());
   VisibleTables tables(this, /*reads_disk=*/wake == nullptr);
   read(tables);
   if (!tables.damage.ok()) {

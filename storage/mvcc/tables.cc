@@ -38,7 +38,7 @@ class StoreImpl::Tables final : public TableTxn {
 
   std::optional<TableValue> Get(Space space, std::string_view key) override {
     const KeyRecord* record = store_->state_.keys.of(space).Find(key);
-    if (record == nullptr || !record->newest.live()) return std::nullopt;
+    if (record == nullptr || !record->live()) return std::nullopt;
     return ValueOf(record);
   }
 
@@ -48,7 +48,7 @@ class StoreImpl::Tables final : public TableTxn {
     for (; cursor.Valid(); cursor.Next()) {
       const KeyRecord* record = cursor.record();
       if (!record->key().starts_with(prefix)) return;
-      if (record->newest.live() && !visit(record->key(), ValueOf(record))) return;
+      if (record->live() && !visit(record->key(), ValueOf(record))) return;
     }
   }
 
@@ -77,7 +77,7 @@ class StoreImpl::Tables final : public TableTxn {
 
   bool Delete(Space space, std::string_view key) override {
     const KeyRecord* record = store_->state_.keys.of(space).Find(key);
-    if (record == nullptr || !record->newest.live()) return false;
+    if (record == nullptr || !record->live()) return false;
     store_->DeleteKey(record, txn_);
     NoteChange(space, key);
     return true;
@@ -116,7 +116,7 @@ class StoreImpl::Tables final : public TableTxn {
   }
 
   TableValue ValueOf(const KeyRecord* record) {
-    Item item{record, record->newest, nullptr};
+    Item item{record, record->newest(), nullptr};
     store_->FetchNow({&item, 1});
     EventView event;
     CAIRN_CHECK(ParseEventWire(*item.wire, &event)) << "stored event does not parse";
@@ -138,11 +138,17 @@ ClientError StoreImpl::ApplyToTable(const TableCommand& command, std::string_vie
   return error;
 }
 
-void StoreImpl::ExpireRecords(const std::vector<std::string>& keys, WriteTxn* txn, Outcome* outcome) {
-  const TableRules* rules = RulesOfLeasedKey(keys.front());
+void StoreImpl::ExpireRecords(std::span<const KeyRecord* const> records, WriteTxn* txn, Outcome* outcome) {
+  const TableRules* rules = RulesOfLeasedKey(records.front()->key());
   CAIRN_CHECK(rules != nullptr) << "a record of an unknown table was attached to a lease";
   Tables tables(this, txn, outcome);
-  rules->expire(keys, &tables);
+  std::vector<std::string> keys;
+  for (const KeyRecord* record : records) {
+    keys.emplace_back(record->key());
+    if (keys.size() < TableTxn::kKeysAtOnce && record != records.back()) continue;
+    rules->expire(keys, &tables);
+    keys.clear();
+  }
   tables.ReportChanges();
 }
 
@@ -160,7 +166,7 @@ absl::Duration StoreImpl::EstimateExpiry(LeaseId id) const {
     if (rules != nullptr && rules->rewritten_by_expiry != nullptr) {
       const KeyRecord* record = state_.keys.of(Space::kSystem).Find(rules->rewritten_by_expiry(leased.key()));
       if (record != nullptr)
-        nanoseconds += kNanosecondsPerRewrite + kNanosecondsPerRewrittenByte * record->newest.value_bytes;
+        nanoseconds += kNanosecondsPerRewrite + kNanosecondsPerRewrittenByte * record->newest().value_bytes;
     }
   }
   return absl::Nanoseconds(nanoseconds);

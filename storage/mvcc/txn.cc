@@ -38,6 +38,12 @@ bool MayNeedExistingKey(const TxnRequest& request) {
   return std::ranges::any_of(request.success(), may_need) || std::ranges::any_of(request.failure(), may_need);
 }
 
+// As WorkBudget estimates it, for all keys that any revision has.
+absl::Duration TimeToReadAll(const KeyIndex& index) {
+  return absl::Nanoseconds((index.live_keys() + index.old_versions()) * (kVisitKeyNs + kReadValueNs) +
+                           index.live_bytes());
+}
+
 ReadTurn AtOnce() { return {ReadMode::kAtOnce, WorkBudget::Unlimited(), nullptr}; }
 
 // Checks of the branches taken, before anything is written. First all puts, then all ranges, as etcd does: it
@@ -78,7 +84,7 @@ class TxnChecker {
     if (put_.contains(key)) return true;
     if (deleted_.Contains(key)) return false;
     const KeyRecord* record = index_->Find(key);
-    return record != nullptr && record->newest.live();
+    return record != nullptr && record->live();
   }
 
   ClientError CheckOnePut(const etcdserverpb::PutRequest& put) {
@@ -225,12 +231,13 @@ void StoreImpl::RunRange(const etcdserverpb::RangeRequest& request, std::string*
   source.newest_revision = txn->revision();
   RangeRead read(&request, revision, source, body);
   absl::Status status;
+  const bool is_timed = request.revision() > 0 && !answer_.TakeFreeRange();
   ReadRun::Step step = ReadRun::Step::kYield;
   while (step != ReadRun::Step::kDone && answer_.HasRoom(body->size() + read.held_bytes()) &&
          answer_.HasRoomForRange(body->size())) {
     ReadTurn turn{ReadMode::kAtOnce, WorkBudget(kAnswerSlice), nullptr};
     step = read.Run(source, &turn, &status);
-    answer_.CountReading(kAnswerSlice - turn.budget.left());
+    if (is_timed) answer_.CountReading(kAnswerSlice - turn.budget.left(), TimeToReadAll(index_));
   }
   answer_.CountRange(body->size());
   if (!status.ok()) answer_.SetDamaged();
@@ -245,11 +252,11 @@ void StoreImpl::RunPut(const etcdserverpb::PutRequest& request, std::string* bod
   const bool answers_value = request.prev_kv() && body != nullptr;
   if (request.ignore_value() || request.ignore_lease() || answers_value) {
     before.record = index_.Find(request.key());
-    const bool exists = before.record != nullptr && before.record->newest.live();
+    const bool exists = before.record != nullptr && before.record->live();
     CAIRN_CHECK(exists || !(request.ignore_value() || request.ignore_lease()))
         << "put of a missing key passed the checks";
     if (exists) {
-      before.version = before.record->newest;
+      before.version = before.record->newest();
       if (request.ignore_lease()) lease = before.version.lease;
       if (request.ignore_value()) {
         FetchNow({&before, 1});
@@ -270,6 +277,10 @@ void StoreImpl::RunDeleteRange(const etcdserverpb::DeleteRangeRequest& request, 
   std::vector<Item> items;
   WorkBudget budget = WorkBudget::Unlimited();
   int64_t deleted = 0;
+  // Reserve the whole answer, because a string that grows leaves twice its size behind in the allocator.
+  if (body != nullptr && request.prev_kv() && !request.range_end().empty())
+    body->reserve(
+        std::min<uint64_t>(BytesOfPreviousValues(request, index_), state_.options.max_answer_bytes));
   const uint64_t deletes_before = txn->operations.deletes;
   while (!scan.done()) {
     // A deleted key stays in the index, with a tombstone: the scan goes on behind it.
@@ -299,10 +310,10 @@ void StoreImpl::PutKey(Space space, std::string_view key, std::string_view value
   version.lease = lease;
   version.value_bytes = static_cast<uint32_t>(value.size());
   int64_t old_lease = 0;
-  if (known != nullptr && known->newest.live()) {
-    version.create = known->newest.create;
-    version.version = known->newest.version + 1;
-    old_lease = known->newest.lease;
+  if (known != nullptr && known->live()) {
+    version.create = known->newest().create;
+    version.version = known->newest().version + 1;
+    old_lease = known->newest().lease;
   }
   const KeyRecord* record = known;
   if (known != nullptr) {
@@ -311,45 +322,48 @@ void StoreImpl::PutKey(Space space, std::string_view key, std::string_view value
     record = index.Apply(key, version);
   }
   leases_.Move(record, old_lease, lease);
-  AddChange(false, record, PutEventWire(key, version, value), txn);
+  AddChange(*record, version, value, txn);
   if (space != Space::kEtcd) return;
   ++txn->operations.puts;
   txn->operations.put_bytes += key.size() + value.size();
 }
 
 void StoreImpl::DeleteKey(const KeyRecord* record, WriteTxn* txn) {
-  const int64_t old_lease = record->newest.lease;
+  const int64_t old_lease = record->newest().lease;
   KeyVersion tombstone;
   tombstone.mod = txn->begin_revision + 1;
   tombstone.sub = txn->changes;
   state_.keys.of(record->space).Apply(record, tombstone);
   leases_.Move(record, old_lease, 0);
-  AddChange(true, record, DeleteEventWire(record->key(), tombstone.mod), txn);
+  deletion_bytes_ += MemoryOfDeletionEvent(record->key());
+  if (deletion_bytes_ > state_.options.deletion_bytes && txn->tail == nullptr) {
+    txn->tail = std::make_shared<AppliedTail>(tombstone.position());
+    values_.AddPending(txn->tail);
+    tail_writer_.Add(txn->tail);
+  }
+  AddChange(*record, tombstone, {}, txn);
   if (record->space != Space::kEtcd) return;
   ++txn->operations.deletes;
   ForgetMark(record->key(), txn);
 }
 
-void StoreImpl::AddChange(bool is_delete, const KeyRecord* record, std::string wire, WriteTxn* txn) {
-  const EventPosition position{Revision(txn->begin_revision + 1), txn->changes};
-  Event event;
-  event.is_delete = is_delete;
-  event.space = record->space;
-  event.wire = std::make_shared<const std::string>(std::move(wire));
-  event.key = KeyOfEventWire(*event.wire);
-  // What was there before this revision: a watcher sees a transaction as one step. A key that the same
-  // transaction deletes and puts again is a fresh one, without a past.
-  const bool created = !is_delete && record->newest.create == txn->begin_revision + 1;
-  const KeyVersion* previous = created ? nullptr : record->At(txn->begin_revision);
-  if (previous != nullptr && previous->live()) event.previous = previous->position();
-  EncodeEventRecord(position, {is_delete, event.space, event.previous, *event.wire}, &record_buffer_);
-  batch_->Put(Family::kEvents, View(EncodeEventKey(position)), record_buffer_);
-  if (!is_delete) values_.AddPending(position, event.wire);  // nobody asks for the value of a deletion
-  HashEffect(*event.wire);
+void StoreImpl::AddChange(const KeyRecord& record, const KeyVersion& version, std::string_view value,
+                          WriteTxn* txn) {
+  std::string wire = version.live() ? PutEventWire(record.key(), version, value)
+                                    : DeleteEventWire(record.key(), version.mod);
+  HashEffect(wire);
   // Nothing for etcd's, so that the chain is what it was before there were other spaces.
-  if (event.space != Space::kEtcd) HashEffect({reinterpret_cast<const char*>(&event.space), 1});
-  txn->events.push_back(std::move(event));
+  const Space space = record.space;
+  if (space != Space::kEtcd) HashEffect({reinterpret_cast<const char*>(&space), 1});
   ++txn->changes;
+  if (txn->tail != nullptr) return txn->tail->Add(record, value);
+
+  const EventPosition position = version.position();
+  Event event = MakeEvent(record, version, std::move(wire));
+  EncodeEventRecord(position, {event.is_delete, space, event.previous, *event.wire}, &record_buffer_);
+  batch_->Put(Family::kEvents, View(EncodeEventKey(position)), record_buffer_);
+  if (version.live()) values_.AddPending(position, event.wire);  // nobody asks for the value of a deletion
+  txn->events.push_back(std::move(event));
 }
 
 }  // namespace cairn::storage

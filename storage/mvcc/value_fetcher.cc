@@ -22,13 +22,20 @@ void ValueFetcher::CachePending() {
     first = end;
   }
   pending_.clear();
+  pending_tails_.clear();
 }
 
 SharedWire ValueFetcher::FindInMemory(EventPosition position) {
   if (const SharedWire* wire = cache_.Find(position)) return *wire;
   auto it = std::lower_bound(pending_.begin(), pending_.end(), position,
                              [](const auto& entry, EventPosition wanted) { return entry.first < wanted; });
-  return it != pending_.end() && it->first == position ? it->second : nullptr;
+  if (it != pending_.end() && it->first == position) return it->second;
+  const auto after = std::ranges::upper_bound(pending_tails_, position, {},
+                                              [](const auto& tail) { return tail->PositionOf(0); });
+  if (after == pending_tails_.begin()) return nullptr;
+  const AppliedTail& tail = **std::prev(after);
+  const EventPosition first = tail.PositionOf(0);
+  return first.main == position.main ? tail.At(static_cast<size_t>(position.sub - first.sub)).wire : nullptr;
 }
 
 absl::Status ValueFetcher::Fill(EventPosition position, std::string bytes, bool remember, SharedWire* wire) {

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "storage/mvcc/event_tail.h"
 #include "storage/mvcc/key_record.h"
 #include "storage/mvcc/value_cache.h"
 #include "storage/mvcc/wire.h"
@@ -52,6 +53,7 @@ class ValueFetcher {
 
   // Keeps an event readable while the engine does not have it yet.
   void AddPending(EventPosition position, SharedWire wire);
+  void AddPending(std::shared_ptr<const AppliedTail> tail) { pending_tails_.push_back(std::move(tail)); }
   // Call this once the engine has the pending events. It caches those of revisions with few events.
   void CachePending();
 
@@ -65,8 +67,9 @@ class ValueFetcher {
   StateEngine* const engine_;
   const OffloadFn offload_;
   ValueCache cache_;
-  std::vector<std::pair<EventPosition, SharedWire>> pending_;  // ascending
-  std::vector<Item*> missing_;                                 // reused
+  std::vector<std::pair<EventPosition, SharedWire>> pending_;      // ascending
+  std::vector<std::shared_ptr<const AppliedTail>> pending_tails_;  // ascending
+  std::vector<Item*> missing_;                                     // reused
 };
 
 }  // namespace cairn::storage

@@ -13,8 +13,16 @@ using etcdserverpb::TxnRequest;
 // The unit of work is a visited key. The text of ClientError::kWriteReadsTooMuch names this limit.
 constexpr uint64_t kMostReadingWork = 4'000'000;
 constexpr uint64_t kBytesPerUnitOfWork = 32;
-constexpr uint64_t kKeyCost = 3;    // of returning a key without its value
-constexpr uint64_t kSortCost = 10;  // of sorting a key that is returned
+constexpr uint64_t kKeyCost = 3;        // of returning a key without its value
+constexpr uint64_t kSortCost = 10;      // of sorting a key that is returned
+constexpr uint64_t kPairOverhead = 32;  // bytes in an answer
+
+// A write may read all keys twice, as a range and a delete with previous values do. Only further reading
+// counts toward the limit.
+uint64_t MostWorkOn(const KeyIndex& index) {
+  return kMostReadingWork +
+         2 * (index.live_keys() * (1 + kValueCost) + index.live_bytes() / kBytesPerUnitOfWork);
+}
 
 // Returns 0 for a single key.
 template <typename Request>
@@ -57,6 +65,7 @@ struct Work {
   uint64_t reading = 0;
   uint64_t deleted_keys = 0;
   uint64_t rewritten_bytes = 0;
+  uint64_t answer_bytes = 0;
 };
 
 class WorkCounter {
@@ -64,7 +73,7 @@ class WorkCounter {
   explicit WorkCounter(const KeyIndex& index) : index_(index) {}
 
   WriteWork result() const {
-    return {work_.reading > kMostReadingWork, work_.deleted_keys, work_.rewritten_bytes};
+    return {work_.reading > most_work_, work_.deleted_keys, work_.rewritten_bytes, work_.answer_bytes};
   }
 
   void Add(const etcdserverpb::PutRequest& put) {
@@ -72,6 +81,7 @@ class WorkCounter {
     const uint64_t bytes = BytesOfFirst(1, KeyRange::Of(put.key(), ""));
     work_.reading += bytes / kBytesPerUnitOfWork;
     if (put.ignore_value()) work_.rewritten_bytes += bytes;
+    if (put.prev_kv()) work_.answer_bytes += bytes;
   }
 
   void Add(const etcdserverpb::DeleteRangeRequest& request) {
@@ -79,7 +89,7 @@ class WorkCounter {
     work_.deleted_keys += keys;
     if (!request.prev_kv()) return;
     work_.reading += keys * (1 + kValueCost);
-    AddBytes(request, keys);
+    work_.answer_bytes += AddBytes(request, keys) + keys * kPairOverhead;
   }
 
   void Add(const etcdserverpb::RangeRequest& request) {
@@ -90,11 +100,17 @@ class WorkCounter {
     const uint64_t returned =
         request.limit() > 0 ? std::min(visited, static_cast<uint64_t>(request.limit())) : visited;
     if (request.sort_target() != Range::KEY) work_.reading += visited + returned * kSortCost;
-    if (request.keys_only()) work_.reading += returned * kKeyCost;
+    work_.answer_bytes += returned * kPairOverhead;
+    if (request.keys_only()) {
+      work_.reading += returned * kKeyCost;
+      work_.answer_bytes +=
+          returned * (index_.key_bytes() / (index_.live_keys() + index_.old_versions() + 1));
+    }
     if (request.keys_only() && request.sort_target() != Range::VALUE) return;
     const uint64_t values = request.sort_target() == Range::VALUE ? visited : returned;
     work_.reading += values * kValueCost;
-    AddBytes(request, values);
+    const uint64_t bytes = AddBytes(request, values);
+    work_.answer_bytes += values == returned ? bytes : bytes / values * returned;
   }
 
   // Apply has its own limit on the keys that comparisons visit.
@@ -107,7 +123,8 @@ class WorkCounter {
     const Work success = std::exchange(work_, before);
     AddBranch(request.failure());
     work_ = {std::max(work_.reading, success.reading), std::max(work_.deleted_keys, success.deleted_keys),
-             std::max(work_.rewritten_bytes, success.rewritten_bytes)};
+             std::max(work_.rewritten_bytes, success.rewritten_bytes),
+             std::max(work_.answer_bytes, success.answer_bytes)};
   }
 
  private:
@@ -123,28 +140,30 @@ class WorkCounter {
   // `keys` is 0 for a single key. The first keys of a range stand for those that an order or a filter
   // selects.
   template <typename Request>
-  void AddBytes(const Request& request, uint64_t keys) {
-    if (work_.reading > kMostReadingWork || keys > keys_to_look_at_) return;
+  uint64_t AddBytes(const Request& request, uint64_t keys) {
+    if (work_.reading > most_work_ || keys > keys_to_look_at_) return 0;
     keys_to_look_at_ -= keys;
-    work_.reading +=
-        BytesOfFirst(keys, KeyRange::Of(request.key(), request.range_end())) / kBytesPerUnitOfWork;
+    const uint64_t bytes = BytesOfFirst(keys, KeyRange::Of(request.key(), request.range_end()));
+    work_.reading += bytes / kBytesPerUnitOfWork;
+    return bytes;
   }
 
   uint64_t BytesOfFirst(uint64_t keys, const KeyRange& range) const {
     if (range.single) {
       const KeyRecord* record = index_.Find(range.begin);
-      return record == nullptr ? 0 : record->newest.value_bytes;
+      return record == nullptr ? 0 : record->newest().value_bytes;
     }
     uint64_t bytes = 0;
     for (auto cursor = index_.SeekLive(range.begin); keys > 0; --keys, index_.NextLive(&cursor))
-      bytes += cursor.record()->key_bytes + cursor.record()->newest.value_bytes;
+      bytes += cursor.record()->key_bytes + cursor.record()->newest().value_bytes;
     return bytes;
   }
 
   const KeyIndex& index_;
+  const uint64_t most_work_ = MostWorkOn(index_);
   Work work_;
   // This is enough for both branches of any transaction that passes the limits.
-  uint64_t keys_to_look_at_ = 3 * kMostReadingWork / kValueCost;
+  uint64_t keys_to_look_at_ = 3 * most_work_ / kValueCost;
 };
 
 }  // namespace
@@ -152,6 +171,12 @@ class WorkCounter {
 uint64_t CountKeysInRanges(const internal::Command& command, const KeyIndex& index) {
   if (command.has_txn()) return KeysInRangesOf(command.txn(), index);
   return command.has_delete_range() ? KeysInRangeOf(command.delete_range(), index) : 0;
+}
+
+uint64_t BytesOfPreviousValues(const etcdserverpb::DeleteRangeRequest& request, const KeyIndex& index) {
+  WorkCounter counter(index);
+  counter.Add(request);
+  return counter.result().answer_bytes;
 }
 
 WriteWork EstimateWork(const internal::Command& command, const KeyIndex& index) {

@@ -17,6 +17,9 @@ inline constexpr uint64_t kValueCost = 20;
 uint64_t CountKeysInRanges(const internal::Command& command, const KeyIndex& index);
 WriteWork EstimateWork(const internal::Command& command, const KeyIndex& index);
 
+// Estimates the size of the answer.
+uint64_t BytesOfPreviousValues(const etcdserverpb::DeleteRangeRequest& request, const KeyIndex& index);
+
 }  // namespace cairn::storage
 
 #endif  // CAIRN_STORAGE_MVCC_WRITE_WORK_H_

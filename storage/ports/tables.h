@@ -70,6 +70,24 @@ struct LeaseSize {
 
 class TableTxn : public TableReader {
  public:
+  // A rule copies at most so many of the keys that it changes, so that its memory does not grow with them.
+  static constexpr size_t kKeysAtOnce = 256;
+
+  // As VisitKeys(), but `change` may write. It must not add keys with the prefix.
+  void ChangeEach(Space space, std::string_view prefix,
+                  const std::function<void(const std::string& key)>& change) {
+    for (std::string from(prefix);;) {
+      std::vector<std::string> keys;
+      VisitKeysFrom(space, prefix, from, [&keys](std::string_view key) {
+        keys.emplace_back(key);
+        return keys.size() < kKeysAtOnce;
+      });
+      for (const std::string& key : keys) change(key);
+      if (keys.size() < kKeysAtOnce) return;
+      from = keys.back() + '\0';
+    }
+  }
+
   // Takes constant time.
   virtual LeaseSize SizeOfLease(int64_t lease) = 0;
   // In the order of keys, until `visit` answers false. What this transaction has written is seen; `visit`

@@ -22,6 +22,7 @@
 #include "absl/strings/str_cat.h"
 #include "storage/disk/file_blob_store.h"
 #include "storage/disk/file_util.h"
+#include "storage/disk/lost_files.h"
 #include "storage/disk/rocksdb_log_store.h"
 #include "storage/disk/rocksdb_state_engine.h"
 #include "storage/disk/snapshot_meta.h"
@@ -34,6 +35,7 @@
 #include "storage/recovery/etcd_import.h"
 #include "storage/recovery/inline_work.h"
 #include "storage/recovery/needed_keys.h"
+#include "storage/recovery/survivor_log.h"
 
 namespace cairn::storage {
 namespace {
@@ -127,6 +129,7 @@ absl::Status ApplyNow(std::span<const raft::Entry> entries, OpenedState* state) 
   state->store->Apply(entries, &outcome);
   for (;;) {
     absl::Status status = state->store->Commit();
+    if (IsCommitUnderWay(status)) continue;
     if (!absl::IsUnavailable(status)) return status;
     if (status = FlushNow(state->engine.get()); !status.ok()) return status;
   }
@@ -487,19 +490,14 @@ absl::Status CopyDirectory(const std::string& from, const std::string& to, const
 }
 
 // What the log has beyond the state: with the quorum gone nobody can say what of it was acknowledged.
-absl::Status ReplayLog(const std::string& raft_path, OpenedState* state, const Progress& progress) {
-  RocksDbLogStoreOptions options;
-  options.path = raft_path;
-  options.post = kPostInline;
-  options.tail_bytes = std::numeric_limits<size_t>::max();
-  absl::StatusOr<std::unique_ptr<RocksDbLogStore>> log = RocksDbLogStore::Open(std::move(options));
-  if (!log.ok()) return log.status();
-  const raft::LogIndex last = (*log)->LastIndex();
+absl::Status ReplayLog(std::unique_ptr<RocksDbLogStore> log, OpenedState* state, const Progress& progress) {
+  if (log == nullptr) return absl::OkStatus();
+  const raft::LogIndex last = log->LastIndex();
   const raft::LogIndex applied = state->store->applied_index();
   for (raft::LogIndex next = applied + 1; next <= last;) {
     const raft::LogIndex end = std::min(last + 1, next + kReplayEntries);
     absl::StatusOr<std::vector<raft::Entry>> entries =
-        (*log)->Entries(next, end, std::numeric_limits<size_t>::max());
+        log->Entries(next, end, std::numeric_limits<size_t>::max());
     if (!entries.ok()) return entries.status();
     if (absl::Status status = ApplyNow(*entries, state); !status.ok()) return status;
     next = entries->back().index + 1;
@@ -591,22 +589,16 @@ absl::StatusOr<Restored> RestoreSurvivor(const std::string& old_data_dir, const 
   status = building.Make();
   // Opening writes: on copies, so that the survivor stays as it is.
   uint64_t log_bytes = 0;
-  if (status.ok()) {
+  if (status.ok() && !IsFileGone((*locked)->raft_path())) {
     status = CopyDirectory((*locked)->raft_path(), old_log.path(), [&](uint64_t done, uint64_t total) {
       log_bytes = total;
       if (progress) progress("copying the log", done, total);
     });
   }
   if (!status.ok()) return status;
-  std::string current;
-  {
-    RocksDbLogStoreOptions options;
-    options.path = old_log.path();
-    options.post = kPostInline;
-    const absl::StatusOr<std::unique_ptr<RocksDbLogStore>> log = RocksDbLogStore::Open(std::move(options));
-    if (!log.ok()) return log.status();
-    current = (*log)->state_directory();
-  }
+  absl::StatusOr<SurvivorLog> left = OpenSurvivorLog(**locked, old_log.path(), /*read_only=*/false);
+  if (!left.ok()) return left.status();
+  const std::string& current = left->state_directory;
   const std::string copied = building.path() + "/copied";
   status = CopyDirectory((*locked)->state_path(current) + "/db", copied, [&](uint64_t done, uint64_t total) {
     if (progress) progress("copying the state", done, total);
@@ -636,7 +628,7 @@ absl::StatusOr<Restored> RestoreSurvivor(const std::string& old_data_dir, const 
   if (std::rename(copied.c_str(), database->c_str()) != 0) return ErrnoStatus(errno, "renaming", copied);
   absl::StatusOr<OpenedState> state = OpenState((*directory)->state_path(kFirstState));
   if (!state.ok()) return state.status();
-  status = ReplayLog(old_log.path(), &*state, [&](uint64_t entries, uint64_t all) {
+  status = ReplayLog(std::move(left->log), &*state, [&](uint64_t entries, uint64_t all) {
     if (progress) progress("replaying the log", log_bytes * entries / all, log_bytes);
   });
   if (status.ok()) status = old_log.Clear();

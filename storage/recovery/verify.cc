@@ -19,6 +19,7 @@
 #include "storage/mvcc/store.h"
 #include "storage/mvcc/wire.h"
 #include "storage/recovery/inline_work.h"
+#include "storage/recovery/survivor_log.h"
 
 namespace cairn::storage {
 namespace {
@@ -302,41 +303,50 @@ absl::StatusOr<VerifyReport> VerifyDataDir(const std::string& path, const Verify
 absl::StatusOr<Survey> SurveyDataDir(const std::string& path) {
   const absl::StatusOr<std::unique_ptr<DataDir>> directory = Lock(path);
   if (!directory.ok()) return directory.status();
-  const absl::StatusOr<std::unique_ptr<RocksDbLogStore>> log = OpenLog(**directory);
-  if (!log.ok()) return log.status();
+  const absl::StatusOr<SurvivorLog> left =
+      OpenSurvivorLog(**directory, (*directory)->raft_path(), /*read_only=*/true);
+  if (!left.ok()) return left.status();
   const absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> engine =
-      OpenEngine(**directory, (*log)->state_directory());
+      OpenEngine(**directory, left->state_directory);
   if (!engine.ok()) return engine.status();
   const absl::StatusOr<StateRecord> state = ReadState(**engine);
   if (!state.ok()) return state.status();
-  if (absl::Status status = CheckLogReaches(*state, **log); !status.ok()) return status;
   ClusterMeta cluster;
   if (absl::Status status = ReadClusterMeta(**engine, &cluster); !status.ok()) return status;
-  const absl::StatusOr<raft::Term> last_term = (*log)->TermAt((*log)->LastIndex());
-  if (!last_term.ok()) return last_term.status();
 
   Survey survey;
   survey.identity = (*directory)->identity();
-  survey.refused = (*directory)->CheckOutdated();
-  survey.hard_state = (*log)->initial_hard_state();
-  survey.first_index = (*log)->FirstIndex();
-  survey.last_index = (*log)->LastIndex();
-  survey.last_term = *last_term;
+  survey.log_loss = left->loss;
+  survey.refused = left->loss.empty() ? (*directory)->CheckOutdated() : absl::DataLossError(left->loss);
   survey.applied_index = raft::LogIndex(state->applied_index);
   survey.applied_term = raft::Term(state->applied_term);
   survey.state_hash = state->state_hash;
   survey.revision = Revision(state->revision);
   survey.cluster_id = cluster.cluster_id;
   survey.configuration = std::move(cluster.configuration);
+  for (const auto& [id, record] : cluster.members.all()) survey.members.push_back(record);
+  const RocksDbLogStore* const log = left->log.get();
+  if (log == nullptr) {
+    survey.first_index = survey.applied_index + 1;
+    survey.hard_state.commit = survey.last_index = survey.applied_index;
+    survey.hard_state.term = survey.last_term = survey.applied_term;
+    return survey;
+  }
+  if (absl::Status status = CheckLogReaches(*state, *log); !status.ok()) return status;
+  const absl::StatusOr<raft::Term> last_term = log->TermAt(log->LastIndex());
+  if (!last_term.ok()) return last_term.status();
+  survey.hard_state = log->initial_hard_state();
+  survey.first_index = log->FirstIndex();
+  survey.last_index = log->LastIndex();
+  survey.last_term = *last_term;
   // A configuration counts from its entry on, applied or not; and what was applied need not be on the disk
   // yet.
-  const std::vector<raft::Entry> changes = (*log)->initial_conf_changes();
+  const std::vector<raft::Entry> changes = log->initial_conf_changes();
   if (!changes.empty() && changes.back().index > survey.applied_index) {
     absl::StatusOr<raft::ConfChange> newest = raft::DecodeConfChange(*changes.back().data);
     if (!newest.ok()) return newest.status();
     survey.configuration = std::move(newest->configuration);
   }
-  for (const auto& [id, record] : cluster.members.all()) survey.members.push_back(record);
   return survey;
 }
 

@@ -61,7 +61,8 @@ absl::StatusOr<VerifyReport> VerifyDataDir(const std::string& path, const Verify
 // How far a member came: what is compared when a quorum was lost.
 struct Survey {
   Identity identity;
-  absl::Status refused;        // DataDir::CheckOutdated: not OK when cairnd does not start from it any more
+  absl::Status refused;  // DataDir::CheckOutdated: not OK when cairnd does not start from it any more
+  std::string log_loss;  // Not empty: the log has lost data, and the fields below describe what is left.
   raft::HardState hard_state;  // term, vote, commit as it last wrote them
   raft::LogIndex first_index;
   raft::LogIndex last_index;

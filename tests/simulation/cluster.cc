@@ -243,6 +243,7 @@ Member& Cluster::AddMember(raft::NodeId id, bool founds) {
   options.name = absl::StrCat("m", id.value());
   options.incarnation = id.value() + 1000;
   options.found_cluster = founds;
+  if (options_.short_memory) options.max_doubled_index_bytes = 0;
   const size_t drawn = (id.value() - 1) % profile_.disks.size();
   members_.push_back(std::make_unique<Member>(scheduler_, network_, dice_, std::move(options),
                                               profile_.disks[drawn], profile_.clock_rates[drawn]));
@@ -273,6 +274,17 @@ Member& Cluster::AddMember(raft::NodeId id, bool founds) {
     if (member->wiped()) return;  // rightly so: its directory is another one
     Violate(Checker::kInvariant, absl::StrCat("member ", member->id().value(), " is on its own disk, and ",
                                               by.value(), " says: ", why));
+  };
+  // The limits differ, because the members must agree whichever events are in a tail.
+  if (options_.short_memory) member->deletion_bytes = 200 * (id.value() % 3);
+  member->on_must_reopen = [this, member] {
+    member->loop().Post([this, member] {
+      scheduler_.After(absl::ZeroDuration(), [this, member] {
+        if (!member->running()) return;
+        CrashMember(*member, /*silent=*/false);
+        StartMember(*member);
+      });
+    });
   };
   member->on_open = [this, member] {
     if (services_ != nullptr) services_->OnOpen(*member);

@@ -137,6 +137,12 @@ class DifferingStore final : public storage::Store {
                                   const storage::TableCommand* table) const override {
     return real_.ChargesOf(command, table);
   }
+  const storage::QuotaUse* QuotaWithHistory(const internal::Command& command,
+                                            const storage::TableCommand* table,
+                                            storage::HistorySize least) const override {
+    return real_.QuotaWithHistory(command, table, least);
+  }
+  std::shared_ptr<void> DropIndex() override { return real_.DropIndex(); }
   uint64_t KeysInRanges(const internal::Command& command) const override {
     return real_.KeysInRanges(command);
   }

@@ -138,6 +138,7 @@ void Member::Start() {
   options.store.self = id().value();
   options.store.hot_value_bytes = 4 << 10;  // small, so that cold reads happen
   options.store.flush_work = 40;            // often, so that flushes meet crashes
+  options.store.deletion_bytes = deletion_bytes;
   options.store.checkpoint_min_events = 120;
   options.snapshot_file_bytes = 2 << 10;  // small, so that a snapshot has several files
   options.write_fault = [this] {

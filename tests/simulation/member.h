@@ -117,6 +117,8 @@ class Member final : public server::NodeObserver {
   // … when the state of another member has taken the place of its own.
   std::function<void()> on_state_replaced;
   std::function<void()> on_quarantined;  // in the middle of its turn
+  std::function<void()> on_must_reopen;  // in the middle of its turn
+  size_t deletion_bytes = storage::StoreOptions().deletion_bytes;
   // Before anything happens in a new life: its state is open.
   std::function<void()> on_open;
   // The login with which the simulator's operators and watchers call it.
@@ -152,6 +154,8 @@ class Member final : public server::NodeObserver {
   void OnSnapshotOffered(raft::NodeId from, const storage::SnapshotManifest& manifest) override;
   void OnSnapshotGivenUp(raft::NodeId from, const std::string& why) override;
   void OnStateReplaced(const storage::SnapshotManifest& manifest) override;
+  void OnIndexDropped() override { Note("frees its index"); }
+  void OnMustReopen() override { on_must_reopen(); }
   void OnQuarantined(const std::string& why) override;
   void OnRebuilt() override;
   void OnWritesStopped(const std::string& why) override;

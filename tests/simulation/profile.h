@@ -73,6 +73,7 @@ struct RunOptions {
   bool wrong_states = false;                        // kBadMemory may be drawn
   bool levels = false;                              // every seed has kBuilds
   bool baking = false;                              // every seed has rollouts that advance by themselves
+  bool short_memory = false;                        // Small deletions and indexes count as large ones.
   bool zookeeper = false;                           // every seed has ZooKeeper's clients
   bool observers = false;                           // every seed adds observers, and clients use them
   bool member_set = false;  // simulates pods that join by themselves (pods.h), instead of a Cluster

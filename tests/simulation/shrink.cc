@@ -88,6 +88,7 @@ std::string CommandLine(const RunOptions& options) {
   }
   if (options.wrong_states) absl::StrAppend(&line, " --wrong-states");
   if (options.observers) absl::StrAppend(&line, " --observers");
+  if (options.short_memory) absl::StrAppend(&line, " --short-memory");
   if (options.levels) absl::StrAppend(&line, " --levels");
   if (options.member_set) absl::StrAppend(&line, " --member-set");
   if (options.zookeeper) absl::StrAppend(&line, " --zookeeper");

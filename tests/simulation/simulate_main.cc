@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "tests/simulation/cluster.h"
 #include "tests/simulation/deaths.h"
+#include "tests/simulation/judge.h"
 #include "tests/simulation/memory.h"
 #include "tests/simulation/pods.h"
 #include "tests/simulation/shrink.h"
@@ -30,6 +31,7 @@ struct Arguments {
   uint64_t seeds = 1;
   double seconds = 20;
   std::vector<std::string> without;
+  std::string judge;
   bool verbose = false;
   bool shrink = false;
   bool check_determinism = false;
@@ -288,11 +290,16 @@ int Main(int argc, char** argv) {
   app.add_flag("--zookeeper", arguments.run.zookeeper,
                "Every seed has ZooKeeper's clients, not only one in eleven");
   app.add_flag("--baking", arguments.run.baking, "Most seeds have rollouts that advance by themselves");
+  app.add_flag("--short-memory", arguments.run.short_memory,
+               "Members write deletions in parts, and free their index before they load a snapshot");
   app.add_flag("--member-set", arguments.run.member_set,
                "Simulates pods that found and join their cluster by themselves");
   app.add_option("--newest-level", arguments.run.newest_level,
                  "All members run the build with this newest level")
       ->check(CLI::Range(1U, storage::NumberOf(storage::kNewestLevel)));
+  app.add_option("--judge", arguments.judge,
+                 "Scores an automatic decision, and prints the misses of each row")
+      ->check(CLI::IsMember({"room"}));
   app.add_flag("--verbose", arguments.verbose, "Lines for each seed");
   app.add_flag("--shrink", arguments.shrink, "Makes the failing run of --seed smaller");
   app.add_flag("--check-determinism", arguments.check_determinism,
@@ -321,6 +328,7 @@ int Main(int argc, char** argv) {
     std::fflush(stdout);
   });
   arguments.run.taken_bytes = TakenBytes;
+  if (!arguments.judge.empty()) return RunJudge(RoomRows(), arguments.run.seed, arguments.seeds) ? 0 : 1;
   if (arguments.shrink) return ShrinkFailure(arguments.run);
   if (arguments.no_system_calls) return RunWithoutSystemCalls(arguments);
   return RunSeeds(arguments);

@@ -37,7 +37,13 @@ class TableListener final : public server::SystemListener {
   ~TableListener() override { node_.RemoveSystemListener(this); }
 
   void OnApplied(std::span<const storage::RevisionEvents> events) override {
-    for (const storage::RevisionEvents& revision : events) {
+    for (const storage::RevisionEvents& applied : events) {
+      storage::RevisionEvents revision{applied.revision, applied.events};
+      for (const storage::Space space : {storage::Space::kEtcd, storage::Space::kSystem}) {
+        if (applied.HasTail(space))
+          applied.tail->Visit(space, [&](const storage::Event& event) { revision.events.push_back(event); })
+              .IgnoreError();
+      }
       const bool hidden = std::all_of(revision.events.begin(), revision.events.end(), IsSystem);
       if (hidden) keys_.OnHidden(revision.revision.value());
       on_revision_(revision);

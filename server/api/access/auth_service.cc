@@ -259,8 +259,8 @@ void RegisterAuthService(rpc::Server& server, const DoorContextPtr& door, Accoun
         },
         on_learner);
   };
-  add("Authenticate", Rule::kOpen, &AuthService::Authenticate, OnLearner::kServed);
-  add("AuthStatus", Rule::kOpen, &AuthService::AuthStatus, OnLearner::kServed);
+  add("Authenticate", {Rule::kOpen, kDescribesLogins}, &AuthService::Authenticate, OnLearner::kServed);
+  add("AuthStatus", {Rule::kOpen, kDescribesLogins}, &AuthService::AuthStatus, OnLearner::kServed);
   add("AuthEnable", kRootCall, &AuthService::AuthEnable);
   add("AuthDisable", kRootCall, &AuthService::AuthDisable);
   add("UserAdd", kRootCall, &AuthService::UserAdd);

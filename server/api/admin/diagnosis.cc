@@ -379,6 +379,14 @@ void Findings::JudgeAlarms() {
                 : "see cairn usage, and make room (compact, delete, or a larger quota, disk or memory), then "
                   "`cairn alarm disarm`");
   }
+  for (const MemberInfo& member : measured_.members) {
+    if (member.space_alarm != internal::AlarmChange::LEADER) continue;
+    Add(Finding::WARNING, "room", member.id,
+        absl::StrCat(NameOf(measured_, member.id),
+                     " was full when it went away, and the store may outgrow it"),
+        "its log names what was full: give it a larger quota, disk or memory before it returns, or replace "
+        "it");
+  }
   if (measured_.alarms.empty()) Add(Finding::OK, "alarm", {}, "no alarms");
 }
 

@@ -190,7 +190,8 @@ StoreReads::~StoreReads() { options_.kernel->RemoveSystemListener(this); }
 void StoreReads::OnApplied(std::span<const storage::RevisionEvents> events) {
   const auto latest =
       std::find_if(events.rbegin(), events.rend(), [](const storage::RevisionEvents& applied) {
-        return std::any_of(applied.events.begin(), applied.events.end(),
+        return applied.HasTail(storage::Space::kEtcd) ||
+               std::any_of(applied.events.begin(), applied.events.end(),
                            [](const storage::Event& event) { return event.space == storage::Space::kEtcd; });
       });
   if (latest != events.rend()) keys_changed_ = latest->revision;

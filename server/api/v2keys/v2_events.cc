@@ -46,32 +46,36 @@ V2Event EventOf(Revision revision, std::string action, std::string path, bool di
   return event;
 }
 
-const storage::Event* FindChange(const RevisionEvents& revision, Space space, std::string_view key) {
-  for (const storage::Event& event : revision.events) {
-    if (event.space == space && event.key == key) return &event;
-  }
-  return nullptr;
+using FoundChange = std::optional<storage::Event>;
+
+FoundChange FindChange(const RevisionEvents& revision, Space space, std::string_view key) {
+  FoundChange found;
+  revision.ForEach(space, [&](const storage::Event& event) {
+    if (!found.has_value() && event.key == key) found = event;
+  });
+  return found;
 }
 
 std::optional<V2Event> EventOfChange(const RevisionEvents& revision, const internal::V2Change& change) {
   if (change.silent()) return std::nullopt;
-  const storage::Event* found =
-      change.dir() ? FindChange(revision, Space::kSystem, storage::V2DirectoryKey(change.path()))
-                   : FindChange(revision, Space::kEtcd, change.path());
+  const FoundChange found = change.dir()
+                                ? FindChange(revision, Space::kSystem, storage::V2DirectoryKey(change.path()))
+                                : FindChange(revision, Space::kEtcd, change.path());
   // A time to live has run out of which v3 had freed the key.
-  if (found == nullptr && !change.dir()) return std::nullopt;
-  V2Event event = EventOf(revision.revision, change.action(), change.path(), change.dir(), found);
-  const storage::Event* ttl = FindChange(revision, Space::kSystem, storage::V2TtlKey(change.path()));
-  const storage::Event* mark = change.dir() ? found : ttl;
-  if (mark != nullptr) event.previous_mark = mark->previous;
+  if (!found && !change.dir()) return std::nullopt;
+  V2Event event =
+      EventOf(revision.revision, change.action(), change.path(), change.dir(), found ? &*found : nullptr);
+  const FoundChange ttl = FindChange(revision, Space::kSystem, storage::V2TtlKey(change.path()));
+  const FoundChange& mark = change.dir() ? found : ttl;
+  if (mark) event.previous_mark = mark->previous;
   // A directory in place of a file.
-  const storage::Event* file = change.dir() ? FindChange(revision, Space::kEtcd, change.path()) : nullptr;
-  if (file != nullptr) {
+  const FoundChange file = change.dir() ? FindChange(revision, Space::kEtcd, change.path()) : std::nullopt;
+  if (file) {
     event.previous_dir = false;
     event.previous = file->previous;
-    event.previous_mark = ttl == nullptr ? storage::EventPosition() : ttl->previous;
+    event.previous_mark = ttl ? ttl->previous : storage::EventPosition();
   }
-  if (mark != nullptr && !mark->is_delete) event.expires_ms = RecordOf<internal::V2Mark>(*mark).expires_ms();
+  if (mark && !mark->is_delete) event.expires_ms = RecordOf<internal::V2Mark>(*mark).expires_ms();
   return event;
 }
 
@@ -91,22 +95,21 @@ size_t BytesOf(const V2Event& event) {
   return sizeof event + event.path.size() + (event.wire == nullptr ? 0 : event.wire->size());
 }
 
-}  // namespace
-
-std::vector<V2Event> V2EventsOf(const RevisionEvents& revision) {
-  std::vector<V2Event> events;
-  if (const storage::Event* record = FindChange(revision, Space::kSystem, storage::V2ChangeKey())) {
+// Visits the events of one revision in order. Returns false if some cannot be read.
+bool VisitV2Events(const RevisionEvents& revision, absl::FunctionRef<void(V2Event)> visit) {
+  if (const FoundChange record = FindChange(revision, Space::kSystem, storage::V2ChangeKey())) {
     std::optional<V2Event> event = EventOfChange(revision, RecordOf<internal::V2Change>(*record));
-    if (event) events.push_back(*std::move(event));
-    return events;
+    if (event) visit(*std::move(event));
+    return true;
   }
-  for (const storage::Event& event : revision.events) {
-    if (event.space != Space::kEtcd || event.key == "/" || !storage::IsV2Path(event.key)) continue;
-    events.push_back(EventOf(revision.revision, event.is_delete ? "delete" : "set", std::string(event.key),
-                             false, &event));
-  }
-  return events;
+  return revision.ForEach(Space::kEtcd, [&](const storage::Event& event) {
+    if (event.key == "/" || !storage::IsV2Path(event.key)) return;
+    visit(EventOf(revision.revision, event.is_delete ? "delete" : "set", std::string(event.key), false,
+                  &event));
+  });
 }
+
+}  // namespace
 
 V2Events::V2Events(Kernel& kernel, const Caller& caller) : kernel_(kernel), caller_(caller) {
   kernel_.AddSystemListener(caller_, this);
@@ -133,11 +136,11 @@ std::shared_ptr<void> V2Events::Add(const std::string& path, bool recursive, Wat
 
 void V2Events::OnApplied(std::span<const RevisionEvents> events) {
   for (const RevisionEvents& revision : events) {
-    for (V2Event& event : V2EventsOf(revision)) {
+    VisitV2Events(revision, [this](V2Event event) {
       if (event.action == "expire") ++expired_;
       if (!watchers_.empty()) Notify(event);
       Keep(std::move(event));
-    }
+    });
   }
 }
 
@@ -227,15 +230,16 @@ void V2Events::ReadHistory(uint64_t reading) {
   const absl::StatusOr<Revision> next = kernel_.ScanEvents(
       caller_, history_next_, history_end_, kHistorySlice,
       [this](RevisionEvents&& revision) {
-        for (V2Event& event : V2EventsOf(revision)) {
+        const bool is_whole = VisitV2Events(revision, [this](V2Event event) {
           history_bytes_ += BytesOf(event);
           history_.push_back(std::move(event));
           while (history_.size() > kMaxEvents || (history_bytes_ > kMaxBytes && !history_.empty())) {
             history_bytes_ -= BytesOf(history_.front());
-            history_from_ = Revision(history_.front().revision.value() + 1);
+            history_from_ = std::max(history_from_, history_.front().revision + 1);
             history_.pop_front();
           }
-        }
+        });
+        if (!is_whole) history_from_ = revision.revision + 1;
         return true;
       },
       go_on);

@@ -40,9 +40,6 @@ struct V2Event {
   storage::EventPosition previous_mark;  // of its time to live; main 0 = there was none
 };
 
-// The events of one revision, in order.
-std::vector<V2Event> V2EventsOf(const storage::RevisionEvents& revision);
-
 class V2Events final : public SystemListener {
  public:
   static constexpr size_t kMaxEvents = 1'000;

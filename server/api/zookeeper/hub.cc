@@ -166,13 +166,12 @@ void Hub::LogDrop(std::string_view address, int64_t session, std::string_view wh
 void Hub::OnApplied(std::span<const storage::RevisionEvents> revisions) {
   for (const storage::RevisionEvents& revision : revisions) {
     Changes changes;
-    for (const storage::Event& event : revision.events) {
-      if (event.space != storage::Space::kSystem) continue;
+    revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) {
       if (event.key == kMetaKey) zxid_base_ = RecordOfEvent<MetaRecord>(event).zxid_base();
-      if (connections_.empty()) continue;
+      if (connections_.empty()) return;
       if (event.key.starts_with(kNodePrefix) || event.key.starts_with(kSessionPrefix))
         changes.events.push_back(event);
-    }
+    });
     changes.zxid = revision.revision.value() + zxid_base_;
     if (!changes.events.empty()) queued_.push_back(std::move(changes));
   }

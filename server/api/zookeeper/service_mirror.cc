@@ -123,9 +123,7 @@ void ServiceMirror::BeginTerm() {
 void ServiceMirror::OnApplied(std::span<const storage::RevisionEvents> revisions) {
   if (work_ == nullptr || followed_.empty()) return;
   for (const storage::RevisionEvents& revision : revisions) {
-    for (const storage::Event& event : revision.events) {
-      if (event.space == storage::Space::kSystem) OnChange(event);
-    }
+    revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) { OnChange(event); });
   }
   Schedule();
 }

@@ -53,6 +53,19 @@ std::optional<uint64_t> DiskGuard::SpareBytes() const {
   return space_.free_bytes - std::min(space_.free_bytes, taken);
 }
 
+// A rewrite of the state needs room too, so history may take only half of what the data leaves.
+Room DiskGuard::AsRoom(uint64_t history_bytes) const {
+  const std::optional<uint64_t> spare = SpareBytes();
+  if (!spare.has_value()) return {.name = "disk"};
+  const uint64_t mark = FreeSpaceMark(space_.total_bytes);
+  return {.name = "disk",
+          .history = history_bytes,
+          .free = BytesAbove(space_.free_bytes, mark),
+          .is_short = history_bytes >= std::max(*spare, std::min(8 * kMiB, mark / 8)),
+          .is_full = low_,
+          .missing = BytesAbove(EnoughSpaceMark(space_.total_bytes), space_.free_bytes)};
+}
+
 void DiskGuard::OnMeasured(const absl::StatusOr<VolumeSpace>& space) {
   if (!space.ok()) {
     if (!std::exchange(failure_told_, true)) {

@@ -23,6 +23,7 @@
 #include <string>
 
 #include "common/lifetime.h"
+#include "server/core/guard/room.h"
 #include "server/core/guard/space_alarm.h"
 #include "server/core/guard/volume.h"
 #include "server/loop/ports.h"
@@ -47,6 +48,8 @@ class DiskGuard {
 
   // The free space above the mark at which an alarm ends. Nothing before the first look.
   std::optional<uint64_t> SpareBytes() const;
+
+  Room AsRoom(uint64_t history_bytes) const;
 
   bool low() const { return low_; }
   const VolumeSpace& space() const { return space_; }  // as last seen; zero before

@@ -1,6 +1,7 @@
 #include "server/core/guard/guard.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "storage/ports/free_space.h"
@@ -10,8 +11,6 @@ namespace {
 
 constexpr absl::Duration kTick = absl::Seconds(1);
 constexpr uint64_t kBesideState = uint64_t{1} << 30;  // the log, snapshots on their way, some room
-// Giving up less history than this would not help a disk.
-constexpr uint64_t kLeastHistoryOnDisk = uint64_t{8} << 20;
 // Percentages of the quota. The first two are the marks for users with limits.
 constexpr uint64_t kReservedFromPercent = 95;
 constexpr uint64_t kHistoryLimitFromPercent = 90;
@@ -22,13 +21,14 @@ constexpr uint64_t kMuchHistoryPercent = 5;
 Guard::Guard(GuardOptions options, MemberKernel& kernel, std::shared_ptr<Volume> volume, Logger& log)
     : kernel_(kernel),
       log_(log),
+      is_soft_(options.auto_compaction.is_soft),
       alarm_(kernel, log),
       quota_(EffectiveQuota(options.quota_backend_bytes), kernel, alarm_, log,
              options.auto_compaction.is_soft),
       disk_(std::move(volume), kernel.loop(), alarm_, log),
       memory_(std::move(options.memory), kernel, alarm_, log),
       compactor_(options.auto_compaction, kernel, log),
-      relief_(options.auto_compaction.is_soft, quota_, kernel, log),
+      relief_(kernel, log),
       integrity_(std::move(options.integrity), kernel, log) {}
 
 void Guard::Start() {
@@ -44,9 +44,9 @@ void Guard::Start() {
 void Guard::Tick() {
   quota_.Tick();
   memory_.Tick();
-  relief_.Tick();
-  RelieveDiskAndMemory();
+  if (is_soft_) Relieve();
   alarm_.Reconcile();
+  orphans_.Tick();
   disk_.Look();
   JudgeVolume();
   integrity_.Tick();
@@ -63,22 +63,42 @@ void Guard::JudgeVolume() {
             {{"volume_bytes", volume}, {"advised_bytes", advised}});
 }
 
-// A rewrite of the state needs room too, so history may take only half of what the data leaves.
-void Guard::RelieveDiskAndMemory() {
-  if (!relief_.is_soft()) return;
-  const std::optional<uint64_t> spare = disk_.SpareBytes();
-  if (spare.has_value() && kernel_.store().sizes().history_bytes >= std::max(*spare, kLeastHistoryOnDisk)) {
-    if (!kernel_.store().FreeSpace()) relief_.GiveUpHalf("disk");
-  } else if (memory_.WantsLessHistory()) {
-    relief_.GiveUpHalf("memory");
+void Guard::Relieve() {
+  storage::Store& store = kernel_.store();
+  const Room disk = disk_.AsRoom(store.sizes().history_bytes);
+  // Every member returns the space of earlier compactions first, because that may be enough.
+  const bool was_freeing = std::exchange(
+      frees_space_,
+      (quota_.is_filling() || disk.is_short || disk_.SpareBytes() == uint64_t{0}) && store.FreeSpace());
+  if (kernel_.role() == MemberRole::kObserver) return;
+  const bool votes = store.configuration().IsVoter(kernel_.self());
+  const Room none = {.name = ""};
+  const Room memory = votes ? memory_.AsRoom() : none;
+  if (frees_space_) {
+    if (HistoryRelief::Helps(memory)) relief_.Look({memory});
+    return;
   }
+  if (was_freeing) quota_.Measure();
+  relief_.Look({quota_.AsRoom(), votes ? disk : none, memory});
+}
+
+// Each quota stops when its history exceeds the room that is left, so any number of them leave some room.
+std::optional<storage::HistorySize> Guard::MostHistoryOfQuota(uint64_t cost) {
+  constexpr uint64_t kAny = std::numeric_limits<uint64_t>::max();
+  storage::HistorySize most = {quota_.LastRoom(cost).value_or(kAny), kAny};
+  if (disk_.SpareBytes().value_or(cost) < cost && alarm_.Counts(SpaceAlarm::Cause::kVolume))
+    most.disk = std::min(most.disk, disk_.AsRoom(0).free);
+  if (!memory_.admits_limited_users()) most.memory = memory_.AsRoom().free;
+  if (most.disk == kAny && most.memory == kAny) return std::nullopt;
+  // Without any room left, a quota with hardly any history is not to blame.
+  return storage::HistorySize{std::max(most.disk, cost), std::max(most.memory, cost)};
 }
 
 ClientError Guard::RefusalOfLimitedUser(uint64_t cost, uint64_t history_bytes) {
   const uint64_t percent = quota_.quota_bytes() / 100;
   const uint64_t used = quota_.used_or_applied_bytes() + cost;
   // A soft retention gives up the history instead.
-  if (percent != 0 && !relief_.is_soft() && used > kHistoryLimitFromPercent * percent &&
+  if (percent != 0 && !is_soft_ && used > kHistoryLimitFromPercent * percent &&
       history_bytes >= kMuchHistoryPercent * percent)
     return ClientError::kHistoryLimit;
   const bool lacks_quota = percent != 0 && used > kReservedFromPercent * percent &&
@@ -104,13 +124,13 @@ ClientError Guard::Admit(uint64_t cost) {
   if (cost == 0) return ClientError::kOk;
   // Until the alarm stands everywhere.
   if (!disk_.Admit(cost) || !memory_.Admit(cost)) return ClientError::kNoSpace;
-  relief_.OnWrite();
+  if (is_soft_ && quota_.is_filling()) Relieve();  // A burst can fill a small quota between two ticks.
   return quota_.Admit(cost);
 }
 
 void Guard::Describe(KernelStatus* status) const {
   status->quota_bytes = quota_.quota_bytes();
-  status->history_gives_way = relief_.is_soft() && !quota_.Problem().has_value();
+  status->history_gives_way = is_soft_ && !quota_.Problem().has_value();
   memory_.Describe(status);
   for (auto problem : {quota_.Problem(), disk_.Problem(), integrity_.Problem()}) {
     if (problem.has_value()) status->problems.push_back(*std::move(problem));

@@ -18,6 +18,7 @@
 #include "server/core/guard/history_relief.h"
 #include "server/core/guard/integrity_scan.h"
 #include "server/core/guard/memory_guard.h"
+#include "server/core/guard/orphaned_alarms.h"
 #include "server/core/guard/quota.h"
 #include "server/core/guard/space_alarm.h"
 #include "server/core/guard/volume.h"
@@ -44,7 +45,9 @@ class Guard final : public Admission {
 
   ClientError Admit(uint64_t cost) override;
   ClientError RefusalOfLimitedUser(uint64_t cost, uint64_t history_bytes) override;
-  bool MayDelete(uint64_t keys) override { return memory_.MayDelete(keys); }
+  std::optional<storage::HistorySize> MostHistoryOfQuota(uint64_t cost) override;
+  bool HasMemoryFor(const storage::WriteWork& work) override { return memory_.HasMemoryFor(work); }
+  uint64_t SpareMemory() override { return memory_.SpareMemory(); }
   bool NeedsRoomSoon() const override;
   uint64_t DefaultUserSpace() const override;
   std::optional<uint64_t> SpareBytes() const override { return disk_.SpareBytes(); }
@@ -59,17 +62,20 @@ class Guard final : public Admission {
   void Tick();
   // Once, when its size is known: warns of one that the quota may fill for good.
   void JudgeVolume();
-  void RelieveDiskAndMemory();
+  void Relieve();
 
   MemberKernel& kernel_;
   Logger& log_;
+  const bool is_soft_;  // History may go when room is short.
   SpaceAlarm alarm_;
+  OrphanedAlarms orphans_{kernel_, log_};
   Quota quota_;
   DiskGuard disk_;
   MemoryGuard memory_;
   AutoCompactor compactor_;
   HistoryRelief relief_;
   IntegrityScan integrity_;
+  bool frees_space_ = false;
   bool volume_judged_ = false;
   std::unique_ptr<Timer> timer_;
 };

@@ -3,97 +3,57 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/core/guard/space_alarm.h"
-
 namespace cairn::server {
 namespace {
 
-constexpr uint64_t kLowestMarkPercent = 70;
 // Round 0 keeps half of the revisions, round 1 an eighth, and this round none.
 constexpr int kLastRound = 2;
-// The time between two compactions of a store that stays full, and after a failed proposal.
+// The pause after a failed proposal, and after a compaction under the alarm.
 constexpr absl::Duration kReliefPause = absl::Seconds(2);
+
+int FirstRoundFor(const Room& room) {
+  if (room.is_full || room.history >= 9 * room.free) return kLastRound;
+  return room.history >= 4 * room.free ? 1 : 0;
+}
 
 }  // namespace
 
-HistoryRelief::HistoryRelief(bool is_soft, Quota& quota, MemberKernel& kernel, Logger& log)
-    : is_soft_(is_soft),
-      is_on_(is_soft && quota.quota_bytes() != 0),
-      quota_(quota),
-      kernel_(kernel),
-      log_(log) {}
-
-uint64_t HistoryRelief::Mark() const {
-  return std::max(Percent(kLowestMarkPercent), (least_used_ + quota_.quota_bytes()) / 2);
+bool HistoryRelief::Helps(const Room& room) {
+  if (room.is_full) return room.history >= std::max<uint64_t>(room.missing, 1);
+  return room.is_short && 4 * room.history >= room.free;
 }
 
-void HistoryRelief::Tick() {
-  if (!is_on_) return;
-  // A follower returns the space of the leader's compactions, too.
-  if (quota_.used_bytes() >= Percent(kLowestMarkPercent)) kernel_.store().FreeSpace();
-  Look(HasSpaceAlarm(kernel_.store()));
-}
-
-// An upper bound, because it includes what the current data takes beside its keys and values.
-uint64_t HistoryRelief::HistoryBytes() const { return quota_.used_bytes() - kernel_.store().live_bytes(); }
-
-// Revisions differ in size, so half of them may have freed almost nothing.
-void HistoryRelief::JudgeCompaction() {
-  state_ = State::kWatching;
-  quota_.Measure();
-  const bool needs_more = quota_.used_bytes() >= Mark() && HistoryBytes() >= Percent(10);
-  if (needs_more && ++rounds_ <= kLastRound) return;
-  rounds_ = 0;
-  least_used_ = quota_.used_bytes();
-}
-
-void HistoryRelief::Look(bool under_alarm) {
+void HistoryRelief::Look(std::initializer_list<Room> rooms) {
   storage::Store& store = kernel_.store();
-  if (state_ == State::kProposing || (state_ == State::kFreeing && store.FreeSpace())) return;
-  if (state_ == State::kFreeing) JudgeCompaction();
-  const uint64_t used = quota_.used_bytes();
-  least_used_ = std::min({least_used_, used, quota_.quota_bytes()});
-  if (used < Mark()) rounds_ = 0;
-  // The alarm may be an operator's, or that of a disk which another program has filled.
-  const bool is_urgent = under_alarm && (used >= Percent(kLowestMarkPercent) || HistoryBytes() >= Percent(2));
-  if (kernel_.leader() != kernel_.self() || (used < Mark() && !is_urgent)) return;
-  const bool pauses = under_alarm || has_failed_ || least_used_ >= Percent(90);
-  if (pauses && kernel_.loop().Now() - tried_at_ < kReliefPause) return;
-  // An earlier compaction may be returning enough space.
-  if (store.FreeSpace()) return;
-
-  if (used >= Percent(80)) rounds_ = std::max(rounds_, 1);
-  if (used >= Percent(90) || is_urgent) rounds_ = kLastRound;
+  if (is_proposing_ || store.physically_compacted_revision() < store.compact_revision()) return;
+  const Room* const room = std::ranges::find_if(rooms, Helps);
+  if (room == rooms.end()) rounds_ = 0;
+  if (room == rooms.end() || kernel_.loop().Now() < pause_until_) return;
+  // A member that is behind judges an old state, and may hold a second one on its disk.
+  if (!kernel_.GetStatus().in_step || kernel_.IsCatchingUp() || kernel_.GetIntegrity().snapshot_from) return;
+  // Revisions differ in size, so half of them may have freed almost nothing.
+  const int round = std::max(rounds_, FirstRoundFor(*room));
   const int64_t history = store.revision().value() - store.compact_revision().value();
-  const int64_t kept = rounds_ == kLastRound ? 0 : history / (rounds_ == 0 ? 2 : 8);
-  if (kept < history) Compact(storage::Revision(store.revision().value() - kept), "quota");
+  const int64_t kept = round >= kLastRound ? 0 : history / (round == 0 ? 2 : 8);
+  if (kept < history) Compact(storage::Revision(store.revision().value() - kept), *room);
 }
 
-void HistoryRelief::GiveUpHalf(const char* room) {
-  const storage::Store& store = kernel_.store();
-  const bool waits = state_ == State::kProposing || kernel_.loop().Now() - tried_at_ < kReliefPause ||
-                     store.physically_compacted_revision() < store.compact_revision();
-  if (waits || !store.configuration().IsVoter(kernel_.self()) || !kernel_.GetStatus().in_step) return;
-  const int64_t history = store.revision().value() - store.compact_revision().value();
-  const int64_t kept = HasSpaceAlarm(store) ? 0 : history / 2;
-  if (kept < history) Compact(storage::Revision(store.revision().value() - kept), room);
-}
-
-void HistoryRelief::Compact(storage::Revision at, const char* room) {
-  state_ = State::kProposing;
-  tried_at_ = kernel_.loop().Now();
+void HistoryRelief::Compact(storage::Revision at, const Room& room) {
+  is_proposing_ = true;
   internal::Command command;
   command.mutable_compact()->set_revision(at.value());
-  auto on_result = [this, at, room, from = kernel_.store().compact_revision(),
-                    used = quota_.used_bytes()](storage::Result&& result) {
-    has_failed_ = result.error != ClientError::kOk;
-    state_ = has_failed_ ? State::kWatching : State::kFreeing;
-    if (has_failed_ || !lines_.Allow(kernel_.loop().Now(), "relief")) return;
+  auto on_result = [this, at, room, from = kernel_.store().compact_revision()](storage::Result&& result) {
+    is_proposing_ = false;
+    // Another member may have been faster.
+    const bool is_compacted = result.error == ClientError::kOk || result.error == ClientError::kCompacted;
+    if (is_compacted) rounds_ = std::min(rounds_ + 1, kLastRound);
+    if (!is_compacted || room.is_full) pause_until_ = kernel_.loop().Now() + kReliefPause;
+    if (result.error != ClientError::kOk || !lines_.Allow(kernel_.loop().Now(), "relief")) return;
     log_.Info("compacted early to make room: a larger quota, disk or memory would keep more history",
               {{"revision", at.value()},
                {"revisions_given_up", at.value() - from.value()},
-               {"short_of", room},
-               {"used_bytes", used},
+               {"short_of", room.name},
+               {"history_bytes", room.history},
                {"not_logged", lines_.TakeSuppressed()}});
   };
   kernel_.Propose(kernel_.own(), std::move(command), lifetime_.Guard(std::move(on_result)));

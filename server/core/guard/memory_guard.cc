@@ -45,6 +45,8 @@ void MemoryGuard::Look() {
 void MemoryGuard::Judge() {
   const uint64_t state = kernel_.store().sizes().memory_bytes;
   const bool is_tight = used_ >= Percent(kMemoryTightPercent);
+  // A ceiling for the old state would count a snapshot as growth.
+  if (std::exchange(judged_store_, &kernel_.store()) != &kernel_.store()) ceiling_ = kNoCeiling;
   if (is_tight && ceiling_ == kNoCeiling) {
     const uint64_t room = std::max(limit_ - std::min(used_, limit_), Percent(2));
     ceiling_ = state + room / 4;
@@ -71,22 +73,34 @@ void MemoryGuard::Judge() {
   alarm_.Reconcile();
 }
 
-// Every member builds all events of a deletion in one step, and again when it replays its log.
-bool MemoryGuard::MayDelete(uint64_t keys) {
-  constexpr uint64_t kKeysThatAlwaysFit = 1000;  // The text of ClientError::kDeletionTooLarge names them.
-  constexpr uint64_t kMemoryOfDeletion = 640;
-  if (limit_ == 0 || keys <= kKeysThatAlwaysFit) return true;
-  Look();
-  return used_ + keys * kMemoryOfDeletion <= Percent(kMemoryEndPercent);
+uint64_t MemoryGuard::SpareMemory() const {
+  return limit_ == 0 ? kNoCeiling : BytesAbove(Percent(kMemoryEndPercent), meter_.used());
 }
 
-bool MemoryGuard::WantsLessHistory() const {
-  if (limit_ == 0 || used_ < Percent(kMemoryWarningPercent)) return false;
-  // Under the alarm, the memory of deleted keys is history too.
-  const uint64_t worth = is_full_                                ? Percent(1) / 10
-                         : used_ >= Percent(kMemoryTightPercent) ? Percent(1)
-                                                                 : Percent(5);
-  return kernel_.store().sizes().history_memory_bytes >= worth;
+bool MemoryGuard::HasMemoryFor(const storage::WriteWork& work) {
+  // A full member must take deletes, and any single value.
+  constexpr uint64_t kAlwaysFits = 8 << 20;
+  constexpr uint64_t kMemoryOfDeletedKey = 20;
+  constexpr uint64_t kCopiesOfValue = 3;  // in a cache or a batch, in the result, and in a buffer
+  const uint64_t needed =
+      work.deleted_keys * kMemoryOfDeletedKey + (work.answer_bytes + work.rewritten_bytes) * kCopiesOfValue;
+  return needed <= kAlwaysFits || needed <= SpareMemory();
+}
+
+Room MemoryGuard::AsRoom() const {
+  if (limit_ == 0) return {.name = "memory"};
+  const storage::StoreSizes sizes = kernel_.store().sizes();
+  const uint64_t history = sizes.history_memory_bytes;
+  const uint64_t tight = Percent(kMemoryTightPercent);
+  return {
+      .name = "memory",
+      .history = history,
+      .free = std::max(BytesAbove(Percent(kMemoryFullPercent), used_),
+                       is_tight() ? BytesAbove(ceiling_, sizes.memory_bytes) : 0),
+      .is_short = used_ >= Percent(kMemoryWarningPercent) &&
+                  history >= std::max(BytesAbove(tight, used_), Percent(1)),
+      .is_full = is_full_,
+      .missing = std::min(BytesAbove(used_, tight), BytesAbove(sizes.memory_bytes + Percent(1), ceiling_))};
 }
 
 void MemoryGuard::Describe(KernelStatus* status) const {

@@ -14,6 +14,7 @@
 #include <limits>
 #include <memory>
 
+#include "server/core/guard/room.h"
 #include "server/core/guard/space_alarm.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/loop/ports.h"
@@ -43,13 +44,13 @@ class MemoryGuard {
     return !is_full_ || !alarm_.Counts(SpaceAlarm::Cause::kMemory);
   }
 
-  // As Admission::MayDelete().
-  bool MayDelete(uint64_t keys);
+  // As in Admission.
+  bool HasMemoryFor(const storage::WriteWork& work);
+  uint64_t SpareMemory() const;
 
   bool is_tight() const { return ceiling_ != kNoCeiling; }
   bool admits_limited_users() const { return admits_limited_users_; }
-  // True if memory is short, and a compaction would free a part that matters.
-  bool WantsLessHistory() const;
+  Room AsRoom() const;
   uint64_t limit_bytes() const { return limit_; }
   void Describe(KernelStatus* status) const;
 
@@ -71,7 +72,8 @@ class MemoryGuard {
   // These two bound StoreSizes::memory_bytes.
   uint64_t ceiling_ = kNoCeiling;
   uint64_t ceiling_of_limited_users_ = kNoCeiling;
-  uint64_t largest_state_ = 0;  // while the memory is tight
+  uint64_t largest_state_ = 0;                    // while the memory is tight
+  const storage::Store* judged_store_ = nullptr;  // only to notice that a snapshot has replaced it
   bool has_warned_ = false;
   bool is_full_ = false;
   bool admits_limited_users_ = true;

@@ -1,4 +1,4 @@
-// Reads how much memory this process uses, and at how much the kernel would kill it.
+// Reads how much memory this process uses, and at how much the kernel would kill or stall it.
 //
 // Thread safety: free functions. They read only the kernel's own files, so they do not wait for a disk.
 #ifndef CAIRN_SERVER_CORE_GUARD_PROCESS_MEMORY_H_

@@ -74,12 +74,37 @@ uint64_t Quota::AppliedBytes() const {
   return on_disk_ + std::min(std::max(StoredBytes(), stored_) - stored_, kMostUnwritten);
 }
 
+uint64_t Quota::AdvancedQuota() const { return quota_ + std::max(quota_ / 2, kLeastAdvance); }
+
+// The files lag behind writes and compactions, so the store's own sums decide how much current data there is.
+Room Quota::AsRoom() const {
+  if (quota_ == 0) return {.name = "quota"};
+  const storage::Store& store = kernel_.store();
+  const uint64_t history = store.sizes().history_bytes;
+  const uint64_t stored =
+      StoredBytes() + storage::kEventOverhead * (store.key_count() + store.system_key_count());
+  const uint64_t used = std::max(stored, used_or_applied_bytes());
+  return {.name = "quota",
+          .history = history,
+          .free = BytesAbove(quota_, stored),
+          .is_short = used >= Percent(70) && history >= std::max(BytesAbove(quota_, used), quota_ / 200),
+          .is_full = full_ && used >= Percent(kClearPercent),
+          .missing = BytesAbove(stored, Percent(kClearPercent))};
+}
+
+std::optional<uint64_t> Quota::LastRoom(uint64_t cost) const {
+  const uint64_t end = is_soft_ ? AdvancedQuota() : quota_;
+  const uint64_t left = BytesAbove(end, used_or_applied_bytes() + cost);
+  if (quota_ == 0 || left >= end / 10) return std::nullopt;
+  return left;
+}
+
 bool Quota::FitsWithoutHistory(uint64_t cost, uint64_t percent) {
   storage::Store& store = kernel_.store();
   if (!is_soft_ || store.live_bytes() + cost > Percent(percent)) return false;
   const auto fits = [&] {
     const uint64_t needed = AppliedBytes() + cost;
-    return needed <= (quota_ + std::max(quota_ / 2, kLeastAdvance)) / 100 * percent &&
+    return needed <= AdvancedQuota() / 100 * percent &&
            (needed <= Percent(percent) + store.sizes().history_bytes || store.FreeSpace());
   };
   if (fits()) return true;

@@ -20,6 +20,7 @@
 #include <optional>
 #include <string>
 
+#include "server/core/guard/room.h"
 #include "server/core/guard/space_alarm.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/telemetry/log.h"
@@ -47,6 +48,12 @@ class Quota {
   // True if the retention is soft, and `cost` more bytes fit into so much of the quota without the history.
   bool FitsWithoutHistory(uint64_t cost, uint64_t percent);
 
+  // True from 70 % of the quota on.
+  bool is_filling() const { return quota_ != 0 && used_bytes() >= Percent(70); }
+  Room AsRoom() const;
+  // Returns what `cost` more bytes would leave until the alarm, if that is under a tenth of the whole room.
+  std::optional<uint64_t> LastRoom(uint64_t cost) const;
+
   uint64_t quota_bytes() const { return quota_; }
   uint64_t used_bytes() const { return std::max(on_disk_ + admitted_, kernel_.store().live_bytes()); }
   // Also counts what the store has applied without admission here: other members' writes, and those without a
@@ -61,6 +68,8 @@ class Quota {
   // Whether `cost` more bytes fit once the store has freed the space of compacted history.
   bool FitsAfterFreeing(uint64_t cost);
   uint64_t AppliedBytes() const;
+  // How large the store may become while history has yet to go.
+  uint64_t AdvancedQuota() const;
   uint64_t StoredBytes() const {
     return kernel_.store().live_bytes() + kernel_.store().sizes().history_bytes;
   }

@@ -54,6 +54,8 @@ void SpaceAlarm::Propose(bool raise) {
   command.mutable_alarm_change()->set_clear(!raise);
   command.mutable_alarm_change()->set_member_id(kernel_.self().value());
   command.mutable_alarm_change()->set_type(etcdserverpb::NOSPACE);
+  if (kernel_.store().level() >= storage::Level::kFairGuards)
+    command.mutable_alarm_change()->set_author(internal::AlarmChange::MEMBER);
   kernel_.Propose(
       kernel_.own(), std::move(command), lifetime_.Guard([this, raise, stood](storage::Result&& result) {
         proposing_ = false;
@@ -63,7 +65,7 @@ void SpaceAlarm::Propose(bool raise) {
           log_.Warn("alarm raised: no space; the cluster takes no puts until there is room again");
           return;
         }
-        if (stood) log_.Info("alarm cleared: there is space again");
+        if (stood && !standing()) log_.Info("alarm cleared: there is space again");
         Reconcile();  // A put may have been refused while the clearing was on its way.
       }));
 }

@@ -25,8 +25,12 @@ class Admission {
   // kOk, or why a user with limits cannot make this write. The last room belongs to the other callers, so
   // such a user never raises the alarm. `history_bytes` is the history that the user has made.
   virtual ClientError RefusalOfLimitedUser(uint64_t cost, uint64_t history_bytes) = 0;
-  // False if deleting so many keys in one step could take more memory than is left.
-  virtual bool MayDelete(uint64_t keys) = 0;
+  // Set while room is short: a data quota with this much history takes no further write of `cost` bytes.
+  virtual std::optional<storage::HistorySize> MostHistoryOfQuota(uint64_t cost) = 0;
+  // False if the write could take more memory than is left.
+  virtual bool HasMemoryFor(const storage::WriteWork& work) = 0;
+  // How many more bytes of memory the process may take now.
+  virtual uint64_t SpareMemory() = 0;
   // True while room is so short that removing compacted history must keep up with any writer.
   virtual bool NeedsRoomSoon() const = 0;
   // The limit of space for a user that has only other limits.

@@ -54,13 +54,14 @@ struct MemberInfo {
   std::vector<std::string> peer_urls;
   std::vector<std::string> client_urls;
   MemberRole role = MemberRole::kVoter;
-  bool auto_promote = false;      // a learner that becomes a voter once it has caught up
-  bool votes = false;             // in Raft, now
-  bool started = false;           // its data directory is known
-  raft::NodeId replaces;          // leaves when this one can vote; 0 = nobody
-  std::string problem;            // why this member takes nothing from it; empty: no reason is known
-  uint64_t incarnation = 0;       // of its data directory; 0 = not known
-  int64_t snapshot_unix_s = 0;    // when it last sent a whole snapshot to a client, to the hour; 0 = never
+  bool auto_promote = false;    // a learner that becomes a voter once it has caught up
+  bool votes = false;           // in Raft, now
+  bool started = false;         // its data directory is known
+  raft::NodeId replaces;        // leaves when this one can vote; 0 = nobody
+  std::string problem;          // why this member takes nothing from it; empty: no reason is known
+  uint64_t incarnation = 0;     // of its data directory; 0 = not known
+  int64_t snapshot_unix_s = 0;  // when it last sent a whole snapshot to a client, to the hour; 0 = never
+  internal::AlarmChange::Author space_alarm = internal::AlarmChange::UNKNOWN;  // as in MemberRecord
   std::string planned_name = {};  // what the operator has called it; empty once `name` is set
 };
 

@@ -40,7 +40,11 @@ void ScopeWaits::Remove(uint64_t id) {
 void ScopeWaits::OnApplied(std::span<const storage::RevisionEvents> events) {
   if (waits_.empty()) return;
   for (const storage::RevisionEvents& revision : events) {
-    for (const storage::Event& event : revision.events) OnKey(event.space, event.key);
+    for (const storage::Space space : {storage::Space::kEtcd, storage::Space::kSystem}) {
+      if (single_[static_cast<size_t>(space)].empty() && prefix_[static_cast<size_t>(space)].empty())
+        continue;
+      revision.ForEach(space, [this](const storage::Event& event) { OnKey(event.space, event.key); });
+    }
   }
 }
 

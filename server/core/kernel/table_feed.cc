@@ -97,9 +97,9 @@ void TableFeed::OnApplied(std::span<const RevisionEvents> events) {
   if (ready_) return Apply(events);
   for (const RevisionEvents& revision : events) {
     RevisionEvents kept{.revision = revision.revision, .events = {}};
-    for (const storage::Event& event : revision.events) {
+    revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) {
       if (IsOurs(event)) kept.events.push_back(event);
-    }
+    });
     if (!kept.events.empty() || &revision == &events.back()) applied_meanwhile_.push_back(std::move(kept));
   }
 }
@@ -107,13 +107,13 @@ void TableFeed::OnApplied(std::span<const RevisionEvents> events) {
 void TableFeed::Apply(std::span<const RevisionEvents> events) {
   if (events.empty()) return;
   for (const RevisionEvents& revision : events) {
-    for (const storage::Event& event : revision.events) {
-      if (!IsOurs(event)) continue;
+    revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) {
+      if (!IsOurs(event)) return;
       mvccpb::Event parsed;
       CAIRN_CHECK(parsed.ParseFromString(*event.wire)) << "an event that was applied does not parse";
       const std::string_view value = parsed.kv().value();
       owner_.OnChanged(parsed.kv().key(), event.is_delete ? nullptr : &value, revision.revision);
-    }
+    });
   }
   owner_.OnAdvanced(events.back().revision);
 }

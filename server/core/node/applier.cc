@@ -54,13 +54,18 @@ bool Applier::Commit() {
   const absl::Duration began = loop_.Now();
   const absl::Status status = store().Commit();
   blocked_ = !status.ok();
-  if (absl::IsUnavailable(status)) {
+  if (blocked_ && storage::IsCommitUnderWay(status)) {
+    commits_in_parts_ = true;
+    EndStall();
+    CommitAfter(absl::ZeroDuration());
+  } else if (absl::IsUnavailable(status)) {
     RetryLater(status);
   } else if (absl::IsDataLoss(status)) {
     callbacks_.on_damage(status);
   } else if (!status.ok()) {
     context_.Fail(status);
   } else {
+    commits_in_parts_ = false;
     committed_at_ = loop_.Now();
     commit_times_.Add(committed_at_ - began);
     EndStall();
@@ -78,7 +83,11 @@ void Applier::RetryLater(const absl::Status& refusal) {
     stall_reported_ = true;
     observer_.OnApplyStalled(refusal);
   }
-  retry_timer_ = loop_.After(kEngineRetry, [this] {
+  CommitAfter(kEngineRetry);
+}
+
+void Applier::CommitAfter(absl::Duration pause) {
+  retry_timer_ = loop_.After(pause, [this] {
     if (paused_ || !Commit()) return;
     context_.ScheduleDrive();
     RunBackground();
@@ -94,7 +103,7 @@ void Applier::DropEntries() {
   entries_.clear();
   outcome_ = storage::Outcome();
   retry_timer_.reset();
-  blocked_ = false;
+  blocked_ = commits_in_parts_ = false;
   EndStall();
 }
 

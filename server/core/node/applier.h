@@ -25,6 +25,8 @@ class Applier : NodePart {
   bool idle() const { return entries_.empty(); }
   // Returns false if the slice of time ended with entries left.
   bool ApplySome();
+  // True while the engine takes a large deletion. That can last seconds.
+  bool commits_in_parts() const { return commits_in_parts_; }
   // When the engine took the last batch, on the loop's clock.
   absl::Duration committed_at() const { return committed_at_; }
   // How long the store took to apply that batch.
@@ -50,6 +52,7 @@ class Applier : NodePart {
   // Returns false if applying must not continue for now.
   bool Commit();
   void RetryLater(const absl::Status& refusal);
+  void CommitAfter(absl::Duration pause);
   void EndStall();
   void BackgroundSlice();
 
@@ -57,6 +60,7 @@ class Applier : NodePart {
   std::deque<raft::Entry> entries_;
   storage::Outcome outcome_;  // of the entries that are applied in memory, but not committed to the engine
   bool paused_ = false;
+  bool commits_in_parts_ = false;
   bool blocked_ = false;  // The engine has refused the batch, or the state is damaged.
   std::optional<absl::Duration> refused_since_;
   absl::Duration committed_at_;

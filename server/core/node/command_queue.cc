@@ -17,10 +17,11 @@ constexpr size_t kWorkOfKey = 16;
 // From so many keys on, the time of applying a command counts in its caller's usage.
 constexpr uint64_t kTimedKeys = 100;
 
-// A learner proposes only reports about itself and its clients.
+// A learner proposes only reports about itself and its clients, and the compaction that ends its alarm.
 bool LearnerMayPropose(const internal::Command& command, const storage::TableCommand* table) {
   return command.has_member_attributes() || command.has_alarm_change() || command.has_lease_expire() ||
-         command.has_lease_checkpoint() || (table != nullptr && table->IsMembersReport());
+         command.has_lease_checkpoint() || command.has_compact() ||
+         (table != nullptr && table->IsMembersReport());
 }
 
 // These commands end what a caller holds, or let an operator log in and repair an overloaded cluster.

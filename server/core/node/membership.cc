@@ -219,6 +219,7 @@ std::vector<MemberInfo> Membership::Members() const {
     member.incarnation = configuration.IncarnationOf(member.id);
     member.started = member.incarnation != 0;
     member.snapshot_unix_s = record.snapshot_unix_s();
+    member.space_alarm = record.space_alarm();
     member.replaces = raft::NodeId(record.replaces());
     member.problem = peers_.ProblemOf(member.id);
   }

@@ -10,11 +10,15 @@ namespace {
 
 constexpr storage::Need kNeedsOperate = storage::Need::Cluster(internal::CLUSTER_OPERATE);
 
-WatchHubOptions HubOptions(const NodeOptions& options, Rights& rights, std::function<raft::Term()> term) {
+WatchHubOptions HubOptions(const NodeContext& context, Rights& rights) {
+  const NodeOptions& options = context.options;
   WatchHubOptions hub = options.watch;
   hub.cluster_id = options.cluster_id;
   hub.member_id = options.self.value();
-  hub.term = std::move(term);
+  hub.term = [&context] { return context.raft.term(); };
+  hub.spare_memory = [&context, otherwise = hub.spare_memory] {
+    return context.admission == nullptr ? otherwise() : context.admission->SpareMemory() / 2;
+  };
   hub.may_read = [&rights](const Caller& caller, std::string_view key, std::string_view range_end) {
     return rights.Check(caller, storage::Need{storage::Need::Kind::kRead, key, range_end});
   };
@@ -66,8 +70,8 @@ Node::Node(NodeOptions options, const Dependencies& dependencies, const Seeds& s
       applier_(context_, {[this](storage::Outcome outcome) { OnApplied(std::move(outcome)); },
                           [this](const absl::Status& damage) { integrity_.OnDamagedApply(damage); }}),
       feed_(context_, integrity_),
-      transfer_(context_, peers_, log_writer_, integrity_, applier_, feed_),
-      watches_(loop(), store(), HubOptions(context_.options, rights_, [this] { return raft_.term(); })) {
+      transfer_(context_, peers_, log_writer_, integrity_, applier_, feed_, [this] { return DropIndex(); }),
+      watches_(loop(), store(), HubOptions(context_, rights_)) {
   context_.drive = [this] { Drive(); };
   context_.stop = [this] { Stop(); };
 }
@@ -222,7 +226,8 @@ void Node::HandleReady(raft::Ready ready) {
   if (ready.snapshot.has_value()) applier_.DropEntries();
   applier_.Add(std::move(ready.committed));
   for (const raft::ReadState& state : ready.reads) {
-    leases_.OnReadState(state);
+    // Stop the time of leases during a large deletion, because their renewals wait for its end.
+    if (!applier_.commits_in_parts()) leases_.OnReadState(state);
     reads_.OnReadState(state);
   }
   if (ready.configuration_changed) membership_.SetPeers();
@@ -321,10 +326,24 @@ void Node::SetOutOfService(std::string_view reason) {
   for (SystemListener* listener : listeners_) listener->SetOutOfService(reason);
 }
 
+std::shared_ptr<void> Node::DropIndex() {
+  context_.has_index = false;
+  applier_.Pause();
+  reads_.FailAll(ClientError::kTimeoutWaitApplied);
+  leases_.calls().FailAll(ClientError::kTimeoutWaitApplied);
+  if (!integrity_.quarantined()) SetOutOfService(InfoOf(ClientError::kTimeoutWaitApplied).text);
+  for (SystemListener* listener : listeners_) listener->OnStateLeaving();
+  context_.observer.OnIndexDropped();
+  return store().DropIndex();
+}
+
 void Node::SwitchState() {
+  const bool had_index = std::exchange(context_.has_index, true);
   leases_.StopCounting();
   reads_.runner().LetGo();
-  for (SystemListener* listener : listeners_) listener->OnStateLeaving();
+  if (had_index) {
+    for (SystemListener* listener : listeners_) listener->OnStateLeaving();
+  }
   const absl::StatusOr<storage::SnapshotManifest> manifest = transfer_.SwitchState();
   if (!manifest.ok()) return context_.Fail(manifest.status());
   AttachStore();
@@ -344,6 +363,8 @@ void Node::SwitchState() {
     integrity_.EndQuarantine();
     SetOutOfService("");
     context_.observer.OnRebuilt();
+  } else if (!had_index) {
+    SetOutOfService("");
   }
   context_.observer.OnStateReplaced(*manifest);
   if (context_.stopped) return;

@@ -162,6 +162,7 @@ class Node final : public MemberKernel, public NetEvents {
   ErrorDone Audited(const Caller& caller, std::string target, ErrorDone done);
   void OnRightsChanged(bool narrowed);
   void SetOutOfService(std::string_view reason);
+  std::shared_ptr<void> DropIndex();
   void SwitchState();
   void AttachStore();
 

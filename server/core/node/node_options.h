@@ -53,6 +53,8 @@ struct NodeOptions {
   LogCutOptions log_cut;
   SnapshotSender::Limits snapshot_sending;
   SnapshotReceiver::Limits snapshot_receiving;
+  // A voter frees a larger index before it builds that of a snapshot.
+  uint64_t max_doubled_index_bytes = 32 << 20;
 
   // The time after which a call fails. etcd uses the same limit.
   absl::Duration time_limit() const { return absl::Seconds(5) + 2 * election_timeout; }
@@ -94,6 +96,11 @@ class NodeObserver {
   virtual void OnSnapshotGivenUp(raft::NodeId from, const std::string& why) = 0;
   virtual void OnStateReplaced(const storage::SnapshotManifest& manifest) = 0;
 
+  // The member has freed its index for the snapshot, and serves no data until OnStateReplaced().
+  virtual void OnIndexDropped() = 0;
+  // That snapshot was not installed after all. The node must be replaced by one that opens the stored state
+  // again.
+  virtual void OnMustReopen() = 0;
   // The member serves nothing until OnRebuilt().
   virtual void OnQuarantined(const std::string& why) = 0;
   virtual void OnRebuilt() = 0;

@@ -47,6 +47,7 @@ struct NodeContext : NodeDependencies {
   std::function<void()> stop;
   bool drive_scheduled = false;
   bool stopped = false;
+  bool has_index = true;  // false from Store::DropIndex() until the next state
   Lifetime lifetime;
 };
 

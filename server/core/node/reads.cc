@@ -18,6 +18,7 @@ bool Reads::RefusesLocalRead(const Caller& caller, Kernel::Done& done) {
   const bool has_room = caller.HasRoom(&Usage::waiting_reads, runner_.running(), options_.max_waiting);
   const ClientError error = context_.stopped           ? ClientError::kStopped
                             : integrity_.quarantined() ? ClientError::kCorrupt
+                            : !context_.has_index      ? ClientError::kTimeoutWaitApplied
                             : !has_room                ? ClientError::kTooManyRequests
                                                        : ClientError::kOk;
   if (error != ClientError::kOk) done({.error = error});
@@ -91,6 +92,8 @@ void Reads::HashKv(const Caller& caller, storage::Revision at, Kernel::Done done
 
 void Reads::Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
                  storage::Store::ScanVisitor visit, Kernel::Done done) {
+  // Answer the liveness probe without an index too, or a restart would interrupt each long load.
+  if (scopes.empty() && !context_.has_index && !integrity_.quarantined()) return done({});
   if (RefusesLocalRead(caller, done)) return;
   for (const storage::ScanScope& scope : scopes) {
     const storage::Need need{scope.single ? storage::Need::Kind::kRead : storage::Need::Kind::kReadPrefix,
@@ -149,7 +152,7 @@ void Reads::ConfirmAge(const Caller& caller, Kernel::ErrorDone done) {
 }
 
 bool Reads::IsNew() const {
-  if (needs_catch_up_) return !integrity_.quarantined();
+  if (needs_catch_up_ || !context_.has_index) return !integrity_.quarantined();
   if (age_.is_confirmed() || integrity_.quarantined()) return false;
   // An older build may have begun the catch-up, and left no record of that.
   return store().configuration().IncarnationOf(self()) != options_.incarnation;
@@ -185,7 +188,7 @@ void Reads::OnApplied() {
     store().Flush();  // Until then, a restart must catch up again.
     observer_.OnCaughtUp();
   }
-  barriers_.Applied(applied);
+  if (context_.has_index) barriers_.Applied(applied);
 }
 
 void Reads::OnQuarantined() {

@@ -169,8 +169,17 @@ void SnapshotReceiver::FinishIfWhole() {
                 lifetime_.Guard([this, session = session_, status] {
                   if (!WorkEnded(session)) return;
                   if (!status->ok()) return GiveUp(std::string(status->message()));
-                  Load(session);
+                  FreeMemory(session);
                 }));
+}
+
+void SnapshotReceiver::FreeMemory(const SessionPtr& session) {
+  std::shared_ptr<void> memory = owner_.FreeMemoryFor(*session->manifest);
+  if (memory == nullptr) return Load(session);
+  working_ = true;
+  loop_.Offload([memory = std::move(memory)]() mutable { memory.reset(); }, lifetime_.Guard([this, session] {
+    if (WorkEnded(session)) Load(session);
+  }));
 }
 
 void SnapshotReceiver::Load(const SessionPtr& session) {

@@ -53,6 +53,10 @@ class SnapshotReceiver {
     // Whether it would take this member further, and comes from who may offer it; the reason if not.
     // ALREADY_EXISTS: this member has all of it, so its log goes on behind it as if it had been installed.
     virtual absl::Status JudgeSnapshot(raft::NodeId from, const storage::SnapshotManifest& manifest) = 0;
+    // Comes before the loading. The receiver destroys the result off the loop first, unless it is null.
+    virtual std::shared_ptr<void> FreeMemoryFor(const storage::SnapshotManifest& /*manifest*/) {
+      return nullptr;
+    }
     // It is loaded and may be switched to; after OK Installed() is to follow. ALREADY_EXISTS as above.
     virtual absl::Status InstallSnapshot(const storage::SnapshotManifest& manifest,
                                          const std::string& directory) = 0;
@@ -129,6 +133,7 @@ class SnapshotReceiver {
   void WriteNext();
   void OnWritten(const SessionPtr& session, const Part& part, const absl::Status& status);
   void FinishIfWhole();
+  void FreeMemory(const SessionPtr& session);
   void Load(const SessionPtr& session);
   void OnLoaded(const SessionPtr& session, const absl::StatusOr<std::string>& directory);
   // The keeper's call or the sink's has returned. False: the session it was for is no more.

@@ -142,6 +142,18 @@ absl::Status StateTransfer::JudgeSnapshot(raft::NodeId from, const storage::Snap
   return absl::OkStatus();
 }
 
+// An observer keeps serving if its memory allows that, because its clients may reach no other member.
+std::shared_ptr<void> StateTransfer::FreeMemoryFor(const storage::SnapshotManifest& manifest) {
+  constexpr uint64_t kMostIndexBytesPerStoredByte = 3;
+  if (context_.stopped || !context_.has_index) return nullptr;
+  const uint64_t index = store().sizes().index_bytes;
+  const bool is_large = index > options_.max_doubled_index_bytes && store().configuration().IsVoter(self());
+  const bool is_in_the_way =
+      admission() != nullptr && index > options_.max_doubled_index_bytes / 32 &&
+      admission()->SpareMemory() < kMostIndexBytesPerStoredByte * manifest.total_bytes();
+  return is_large || is_in_the_way ? drop_index_() : nullptr;
+}
+
 absl::Status StateTransfer::InstallSnapshot(const storage::SnapshotManifest& manifest,
                                             const std::string& directory) {
   if (context_.stopped) return absl::UnavailableError("the member stops");
@@ -160,6 +172,7 @@ absl::Status StateTransfer::InstallSnapshot(const storage::SnapshotManifest& man
 void StateTransfer::OnSnapshotGivenUp(raft::NodeId from, const std::string& why) {
   rebuild_from_.reset();
   observer_.OnSnapshotGivenUp(from, why);
+  if (!context_.has_index) observer_.OnMustReopen();
 }
 
 absl::StatusOr<storage::SnapshotManifest> StateTransfer::SwitchState() {

@@ -14,13 +14,14 @@ namespace cairn::server {
 class StateTransfer final : NodePart, SnapshotSender::Owner, SnapshotReceiver::Owner {
  public:
   StateTransfer(NodeContext& context, Peers& peers, const LogWriter& log_writer, Integrity& integrity,
-                Applier& applier, const LogFeed& feed)
+                Applier& applier, const LogFeed& feed, std::function<std::shared_ptr<void>()> drop_index)
       : NodePart(context),
         peers_(peers),
         log_writer_(log_writer),
         integrity_(integrity),
         applier_(applier),
-        feed_(feed) {}
+        feed_(feed),
+        drop_index_(std::move(drop_index)) {}
 
   // As in Kernel and MemberKernel.
   void TakeSnapshot(Kernel::SnapshotDone done);
@@ -57,6 +58,7 @@ class StateTransfer final : NodePart, SnapshotSender::Owner, SnapshotReceiver::O
   void OnStateDamaged(const absl::Status& damage) override { integrity_.ReportDamage(damage).IgnoreError(); }
   bool MayGive(raft::LogIndex index) const override;
   absl::Status JudgeSnapshot(raft::NodeId from, const storage::SnapshotManifest& manifest) override;
+  std::shared_ptr<void> FreeMemoryFor(const storage::SnapshotManifest& manifest) override;
   absl::Status InstallSnapshot(const storage::SnapshotManifest& manifest,
                                const std::string& directory) override;
   void OnSnapshotGivenUp(raft::NodeId from, const std::string& why) override;
@@ -67,6 +69,7 @@ class StateTransfer final : NodePart, SnapshotSender::Owner, SnapshotReceiver::O
   Integrity& integrity_;
   Applier& applier_;
   const LogFeed& feed_;
+  const std::function<std::shared_ptr<void>()> drop_index_;
   SnapshotSender sender_{loop_, context_.keeper, *this, options_.snapshot_sending};
   SnapshotReceiver receiver_{loop_, context_.keeper, *this, options_.snapshot_receiving};
   std::optional<ReceivedState> received_;

@@ -27,6 +27,14 @@ std::string ExplainQuotaExcess(const storage::QuotaCharge& charge) {
       use.quota.kind() == internal::QuotaRecord::CONFIG ? "; cairn config retention drops old releases" : "");
 }
 
+std::string ExplainHistoryExcess(const storage::QuotaUse& use) {
+  return absl::StrCat(std::string(InfoOf(ClientError::kQuotaExceeded).text), ": ",
+                      storage::DescribeQuota(use.quota), " has ",
+                      FormatBytes(static_cast<int64_t>(use.history.disk)),
+                      " of history, and the cluster is nearly full: write less often, or ask an operator to "
+                      "compact the history");
+}
+
 }  // namespace
 
 // No check waits, counts or audits, because the list can run twice. The member or its queue can still lack
@@ -44,10 +52,11 @@ ClientError WriteChecks::Refusal(Write& write) {
   if (NeedsHigherLevel(write)) return kLevelTooLow;
   if (!command.has_put() || command.put().ignore_value()) work = store().WorkOf(command);
   if (work.reads_too_much) return kWriteReadsTooMuch;
-  if (work.deleted_keys != 0 && admission() != nullptr && !admission()->MayDelete(work.deleted_keys))
-    return kDeletionTooLarge;
+  if (!command.has_put() && admission() != nullptr && !admission()->HasMemoryFor(work))
+    return work.deleted_keys != 0 ? kDeletionTooLarge : kWriteReadsTooMuch;
   if (const ClientError error = store().CheckAlarms(command, table); error != kOk) return error;
   cost = table != nullptr ? table->Cost() : SpaceCost(command) + work.rewritten_bytes;
+  if (!store().auth().quotas().empty() && QuotaWithTooMuchHistory(write) != nullptr) return kQuotaExceeded;
   if (caller.limiter() == nullptr) return kOk;
   share = shares_.Judge(caller, table, cost);
   return caller.limiter()->is_enforced() ? share.excess : kOk;
@@ -58,6 +67,12 @@ bool WriteChecks::ExceedsQuota(Write& write) const {
   if (store().auth().quotas().empty() || write.caller.is_member()) return false;
   write.charges = store().ChargesOf(write.command, write.table);
   return std::ranges::any_of(write.charges, IsOverQuota);
+}
+
+const storage::QuotaUse* WriteChecks::QuotaWithTooMuchHistory(const Write& write) const {
+  if (write.caller.is_member() || write.cost == 0 || admission() == nullptr) return nullptr;
+  const std::optional<storage::HistorySize> most = admission()->MostHistoryOfQuota(write.cost);
+  return most.has_value() ? store().QuotaWithHistory(write.command, write.table, *most) : nullptr;
 }
 
 bool WriteChecks::NeedsHigherLevel(const Write& write) {
@@ -124,7 +139,11 @@ void WriteChecks::Refuse(const Write& write, ClientError error, Kernel::Done& do
   if (error == write.share.excess) write.caller.limiter()->CountOtherExcess();
   if (error == ClientError::kQuotaExceeded) {
     ++quota_refusals_;
-    result.body = ExplainQuotaExcess(*std::ranges::find_if(write.charges, IsOverQuota));
+    if (const auto charge = std::ranges::find_if(write.charges, IsOverQuota); charge != write.charges.end()) {
+      result.body = ExplainQuotaExcess(*charge);
+    } else if (const storage::QuotaUse* use = QuotaWithTooMuchHistory(write)) {
+      result.body = ExplainHistoryExcess(*use);
+    }
   }
   AuditResult(write, done);
   done(std::move(result));

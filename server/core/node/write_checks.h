@@ -41,6 +41,7 @@ class WriteChecks : NodePart {
 
   ClientError Refusal(Write& write);
   bool ExceedsQuota(Write& write) const;
+  const storage::QuotaUse* QuotaWithTooMuchHistory(const Write& write) const;
   bool NeedsHigherLevel(const Write& write);
   void Accept(Write& write, Kernel::Done& done);
   void Refuse(const Write& write, ClientError error, Kernel::Done& done);

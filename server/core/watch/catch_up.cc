@@ -75,6 +75,7 @@ void CatchUp::DeliverTogether(Revision reached, absl::Duration deadline) {
   std::vector<Watcher*> taken;
   taken.swap(together_);
   std::set<WatchStreamId> synced_streams;
+  std::vector<Watcher*> too_large;
   size_t count = 0;
   bool in_time = true;
   for (Watcher* watcher : taken) {
@@ -84,6 +85,8 @@ void CatchUp::DeliverTogether(Revision reached, absl::Duration deadline) {
     if (dealt_with && watcher->next > position_.revision) {
       owner_.OnSynced(*watcher);
       if (watcher->stream->progress_requested) synced_streams.insert(watcher->stream->id);
+    } else if (!dealt_with && DeliveryRound::IsTooLargeFor(*watcher)) {
+      too_large.push_back(watcher);
     } else {
       owner_.OnStillBehind(*watcher);
     }
@@ -91,6 +94,7 @@ void CatchUp::DeliverTogether(Revision reached, absl::Duration deadline) {
   taken.clear();
   together_.swap(taken);  // keeps the room
   round_.End();
+  for (Watcher* watcher : too_large) owner_.OnTooLarge(*watcher);  // This may end its group.
   if (!synced_streams.empty()) owner_.OnStreamsSynced(synced_streams);
 }
 
@@ -119,7 +123,7 @@ void CatchUp::RunInStore() {
   const Revision ring_first = ring_.first();
   const auto found = SweepFrom(store_cursor_, Revision(0), ring_first);
   if (found == ready_.end() || found->first.first >= ring_first) return;
-  const absl::Duration deadline = loop_.Now() + options_.slice;
+  absl::Duration deadline = loop_.Now() + options_.slice;
   const Revision from = found->first.first;
   const Revision end = std::min(ring_first, from + options_.max_catch_up_revisions);
   TakeTogether(found, end - 1);
@@ -127,9 +131,15 @@ void CatchUp::RunInStore() {
   std::deque<HeldRevision> scanned;  // only what somebody here gets
   size_t bytes = 0;
   int64_t looked_at = 0;
+  absl::Status tail_status;
   Revision reached = from;
   auto visit = [&](storage::RevisionEvents&& events) {
     const Revision revision = events.revision;
+    if (events.HasTail(storage::Space::kEtcd)) {
+      tail_status = round_.MatchLarge(events, DeliveryRound::Wanted::kMarked, options_.spare_memory());
+      deadline = absl::InfiniteDuration();  // Serve all watchers now, or the rest would read the tail again.
+      return false;
+    }
     scanned.push_back(Hold(std::move(events)));
     const size_t matched = round_.Match(scanned.back(), DeliveryRound::Wanted::kMarked);
     if (matched == 0) scanned.pop_back();
@@ -146,8 +156,9 @@ void CatchUp::RunInStore() {
   };
   // Not only to `end`: a restore that keeps watches leaves out as many revisions as could have been written
   // since 2020, and slice by slice those would take hours.
-  const absl::StatusOr<Revision> next =
+  absl::StatusOr<Revision> next =
       position_.store->ScanEvents(from, ring_first - 1, options_.slice, visit, wake);
+  if (!tail_status.ok()) next = absl::DataLossError(tail_status.message());
   if (next.ok() || !absl::IsUnavailable(next.status())) store_is_loading_ = false;
   if (next.ok()) reached = *next;
   store_cursor_ = reached;

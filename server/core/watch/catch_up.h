@@ -34,8 +34,9 @@ class CatchUp {
     virtual void OnSynced(Watcher& watcher) = 0;
     // Goes on from watcher.next: Add() again, now or when its stream takes more.
     virtual void OnStillBehind(Watcher& watcher) = 0;
-    // Its next events are compacted, or cannot be read: to be cancelled.
+    // Its next events are compacted, do not fit into the memory, or cannot be read: to be cancelled.
     virtual void OnCompacted(Watcher& watcher) = 0;
+    virtual void OnTooLarge(Watcher& watcher) = 0;
     virtual void OnUnreadable(Watcher& watcher, const absl::Status& why) = 0;
     // After a slice: these streams had a watcher that became synced.
     virtual void OnStreamsSynced(const std::set<WatchStreamId>& streams) = 0;

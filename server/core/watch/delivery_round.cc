@@ -10,6 +10,11 @@ namespace {
 constexpr int kWatchId = 2;
 constexpr int kFragment = 7;
 
+bool GroupGets(const WatchGroup& group, const storage::Event& event, DeliveryRound::Wanted wanted) {
+  if (event.is_delete ? group.wishes.no_delete : group.wishes.no_put) return false;
+  return wanted == DeliveryRound::Wanted::kSynced ? group.synced != nullptr : group.delivery != nullptr;
+}
+
 }  // namespace
 
 WatchHead HeadOf(const WatchHead& header, int64_t id) {
@@ -24,14 +29,53 @@ size_t DeliveryRound::Match(HeldRevision& held, Wanted wanted) {
     found_.clear();
     index_.Find(event.event.key, &found_);
     for (WatchGroup* group : found_) {
-      if (event.event.is_delete ? group->wishes.no_delete : group->wishes.no_put) continue;
-      if (wanted == Wanted::kSynced ? group->synced == nullptr : group->delivery == nullptr) continue;
+      if (!GroupGets(*group, event.event, wanted)) continue;
       if (group->wishes.prev_kv) FetchPrevKv(held.revision, event);
       DeliveryOf(*group).events.push_back({held.revision, &event});
       matched_bytes += event.event.wire->size() + (event.prev_kv == nullptr ? 0 : event.prev_kv->size());
     }
   }
   return matched_bytes;
+}
+
+absl::Status DeliveryRound::MatchLarge(const storage::RevisionEvents& events, Wanted wanted,
+                                       uint64_t budget) {
+  auto left = static_cast<int64_t>(budget);
+  const auto match = [&](const storage::Event& event) {
+    found_.clear();
+    if (event.space == storage::Space::kEtcd) index_.Find(event.key, &found_);
+    if (found_.empty()) return;
+    HeldEvent held{.event = event, .prev_kv = nullptr};
+    for (WatchGroup* group : found_) {
+      if (!GroupGets(*group, event, wanted)) continue;
+      std::unique_ptr<LargeResponse>& large = DeliveryOf(*group).large;
+      if (large == nullptr)
+        large = std::make_unique<LargeResponse>(events.revision, group->wishes.fragment, limits_);
+      if (large->is_dropped()) continue;
+      if (group->wishes.prev_kv) FetchPrevKv(events.revision, held);
+      large->Add(*event.wire, group->wishes.prev_kv ? held.prev_kv.get() : nullptr, &left);
+    }
+  };
+  for (const storage::Event& event : events.events) match(event);
+  absl::Status status;
+  if (wanted == Wanted::kSynced || MarkedGroupsOverlap(*events.tail))
+    status = events.tail->Visit(storage::Space::kEtcd, match);
+  for (size_t i = 0; i < used_; ++i) {
+    if (!status.ok()) deliveries_[i].large = nullptr;
+    if (deliveries_[i].large != nullptr) deliveries_[i].large->Finish();
+  }
+  return status;
+}
+
+bool DeliveryRound::MarkedGroupsOverlap(const storage::EventTail& tail) const {
+  const std::string_view lowest = tail.lowest_key(storage::Space::kEtcd);
+  for (size_t i = 0; i < used_; ++i) {
+    const WatchRange range = deliveries_[i].group->range();
+    if (range.key <= tail.highest_key(storage::Space::kEtcd) &&
+        (range.key >= lowest || range.Contains(lowest)))
+      return true;
+  }
+  return false;
 }
 
 // As a range at the revision before would find it: nothing once that is compacted.
@@ -52,8 +96,16 @@ GroupDelivery& DeliveryRound::DeliveryOf(WatchGroup& group) {
 }
 
 bool DeliveryRound::Deliver(Watcher& watcher) {
+  GroupDelivery& delivery = *watcher.group->delivery;
+  if (!Send(watcher, delivery.PartsFrom(watcher.next, limits_))) return false;
+  if (delivery.large == nullptr || watcher.next > delivery.large->revision()) return true;
+  watcher.next = delivery.large->revision();
+  return !delivery.large->is_dropped() && Send(watcher, delivery.large->parts());
+}
+
+bool DeliveryRound::Send(Watcher& watcher, std::span<const ResponsePart> parts) {
   bool within_response = false;
-  for (const ResponsePart& part : watcher.group->delivery->PartsFrom(watcher.next, limits_)) {
+  for (const ResponsePart& part : parts) {
     // The fragments of a response are not torn apart.
     if (!within_response && !TakesEvents(*watcher.stream, position_)) {
       watcher.next = part.first;

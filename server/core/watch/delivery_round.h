@@ -39,6 +39,14 @@ class DeliveryRound {
 
   // Notes the events of `held`, which must stay where it is until End. Returns the bytes somebody gets.
   size_t Match(HeldRevision& held, Wanted wanted);
+  // The same for a revision with a tail, which must be the last of its round. The responses take at most
+  // about `budget` bytes. After an error, nobody gets anything of this revision.
+  absl::Status MatchLarge(const storage::RevisionEvents& events, Wanted wanted, uint64_t budget);
+  // After Deliver() has returned false: true if the watcher's next response does not fit into the memory.
+  static bool IsTooLargeFor(const Watcher& watcher) {
+    const LargeResponse* large = watcher.group->delivery->large.get();
+    return large != nullptr && large->is_dropped() && watcher.next == large->revision();
+  }
 
   size_t groups() const { return used_; }
   WatchGroup& group(size_t number) { return *deliveries_[number].group; }
@@ -53,6 +61,8 @@ class DeliveryRound {
 
  private:
   GroupDelivery& DeliveryOf(WatchGroup& group);
+  bool Send(Watcher& watcher, std::span<const ResponsePart> parts);
+  bool MarkedGroupsOverlap(const storage::EventTail& tail) const;
   void FetchPrevKv(storage::Revision revision, HeldEvent& event);
 
   const WatchIndex& index_;

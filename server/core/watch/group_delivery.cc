@@ -10,6 +10,7 @@ namespace cairn::server {
 void GroupDelivery::Start(WatchGroup* to) {
   group = to;
   events.clear();
+  large = nullptr;
   parts_.clear();
   parts_made_ = false;
 }

@@ -13,23 +13,11 @@
 #include <vector>
 
 #include "server/core/watch/event_ring.h"
+#include "server/core/watch/large_response.h"
 #include "server/core/watch/watch_index.h"
 #include "storage/ports/types.h"
 
 namespace cairn::server {
-
-// The events of one response, or of one fragment of it.
-struct ResponsePart {
-  storage::Revision first;  // of the events of the whole response
-  std::shared_ptr<const std::string> bytes;
-  uint32_t events = 0;
-  bool more_fragments = false;  // the next part belongs to the same response
-};
-
-struct ResponseLimits {
-  size_t max_response_bytes = 0;  // revisions share a response up to here; one revision alone may be larger
-  size_t max_fragment_bytes = 0;  // larger responses are split where the group asked for fragments
-};
 
 struct GroupDelivery {
   struct Matched {
@@ -44,7 +32,8 @@ struct GroupDelivery {
   std::span<const ResponsePart> PartsFrom(storage::Revision from, const ResponseLimits& limits);
 
   WatchGroup* group = nullptr;
-  std::vector<Matched> events;  // in order
+  std::vector<Matched> events;           // in order
+  std::unique_ptr<LargeResponse> large;  // It follows `events`.
 
  private:
   size_t EventBytesAt(size_t index) const;

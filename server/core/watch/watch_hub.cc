@@ -77,17 +77,34 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
   void OnApplied(std::vector<storage::RevisionEvents> events) {
     if (events.empty()) return;
     for (storage::RevisionEvents& revision : events) {
+      if (revision.HasTail(storage::Space::kEtcd)) {
+        ShowLarge(revision);
+        continue;
+      }
       HeldRevision& held = ring_.Append(std::move(revision));
       round_.Match(held, DeliveryRound::Wanted::kSynced);
     }
-    position_.revision = ring_.next() - 1;
+    Show(ring_.next() - 1);
+    ring_.Trim(/*needed=*/behind_ > 0);
+    AnswerDueProgress();
+  }
+
+  // The ring cannot hold a tail, so watchers that are behind read it from the store.
+  void ShowLarge(const storage::RevisionEvents& events) {
+    if (watchers_ > behind_)
+      round_.MatchLarge(events, DeliveryRound::Wanted::kSynced, options_.spare_memory()).IgnoreError();
+    Show(events.revision);
+    ring_.Reset(events.revision + 1);
+  }
+
+  // Ends a round for the watchers that are in step.
+  void Show(Revision revision) {
+    position_.revision = revision;
     CAIRN_CHECK(position_.revision <= position_.store->revision())
         << position_.revision << " is shown before it is committed";
     round_.Begin(HeaderAt(position_.revision));
     for (size_t i = 0; i < round_.groups(); ++i) DeliverToSynced(round_.group(i));
     round_.End();
-    ring_.Trim(/*needed=*/behind_ > 0);
-    AnswerDueProgress();
   }
 
   void OnCompacted(Revision compact_revision) {
@@ -248,7 +265,7 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
 
     const Revision start =
         request.start_revision() == 0 ? position_.revision + 1 : Revision(request.start_revision());
-    if (start < position_.compact_revision) return SendCompacted(stream, id);
+    if (start < position_.compact_revision) return SendCompacted(stream, id, position_.compact_revision);
 
     WatchWishes wishes{.prev_kv = request.prev_kv(), .fragment = request.fragment()};
     for (const int filter : request.filters()) {
@@ -296,14 +313,15 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
   }
 
   // etcd's header of this response has no revision: nothing is promised.
-  void SendCompacted(WatchStream& stream, int64_t id) {
+  void SendCompacted(WatchStream& stream, int64_t id, Revision compacted,
+                     std::shared_ptr<const std::string> reason = nullptr) {
     constexpr size_t kMaxRemembered = 1000;  // Most clients never cancel such a watch.
     if (stream.compacted.size() >= kMaxRemembered) stream.compacted.erase(stream.compacted.begin());
     stream.compacted.insert(id);
     WatchHead canceled = HeadOf(HeaderAt(Revision(0)), id);
     canceled.AppendVarintField(kCanceled, 1);
-    canceled.AppendVarintField(kCompactRevision, static_cast<uint64_t>(position_.compact_revision.value()));
-    stream.sink->Send({.head = canceled, .tail = nullptr});
+    canceled.AppendVarintField(kCompactRevision, static_cast<uint64_t>(compacted.value()));
+    stream.sink->Send({.head = canceled, .tail = std::move(reason)});
   }
 
   // `response` holds what follows the watch id.
@@ -399,7 +417,20 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
 
   void OnCompacted(Watcher& watcher) override {
     WatchStream& stream = *watcher.stream;
-    SendCompacted(stream, watcher.id);
+    SendCompacted(stream, watcher.id, position_.compact_revision);
+    Remove(watcher);
+    TryProgress(stream);
+  }
+
+  // Report a compaction, because every client knows that it must then read the keys again.
+  void OnTooLarge(Watcher& watcher) override {
+    WatchStream& stream = *watcher.stream;
+    etcdserverpb::WatchResponse response;
+    response.set_cancel_reason(
+        absl::StrCat("cairn: the member lacks the memory to send all deletions of revision ",
+                     watcher.next.value(), ": read the keys again"));
+    SendCompacted(stream, watcher.id, watcher.next + 1,
+                  std::make_shared<const std::string>(response.SerializeAsString()));
     Remove(watcher);
     TryProgress(stream);
   }

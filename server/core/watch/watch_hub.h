@@ -9,7 +9,8 @@
 // Promises, for each watcher: every event of its range from its start revision on, in order, none twice, all
 // events of a revision in one response (unless it asked for fragments); `created` before any event; a
 // progress response at revision R only after all events up to R. A watcher whose position is below the
-// compact revision and no longer in the ring is cancelled with compact_revision set.
+// compact revision and no longer in the ring is cancelled with compact_revision set. So is one whose
+// response to a very large deletion does not fit into the memory.
 //
 // Deterministic: no thread, no clock but the Loop's, no iteration over unordered containers.
 // Thread safety: none; lives on the core loop.
@@ -48,6 +49,8 @@ struct WatchHubOptions {
   int64_t max_catch_up_revisions = 1000;         // looked at in one slice
   size_t max_catch_up_bytes = 4 << 20;           // events collected in one slice
   absl::Duration slice = absl::Milliseconds(2);  // time for one slice of catching up
+  // The bytes that the responses to one very large deletion may take now.
+  std::function<uint64_t()> spare_memory = [] { return uint64_t{1} << 40; };
   size_t max_watchers_per_stream = 100'000;
   size_t max_watchers = 2'000'000;    // of this member
   size_t max_long_bytes = 256 << 20;  // of all ranges watched here, beyond the first KiB of each

@@ -225,6 +225,15 @@ void Gatekeeper::PrepareJwt(const Caller& caller, Secret token, absl::AnyInvocab
                });
 }
 
+bool Gatekeeper::SendsElsewhere(const Route& route) const {
+  // Most members catch up within this time, so their first calls wait.
+  constexpr absl::Duration kQuickJoin = absl::Seconds(1);
+  if (!kernel_.IsNew() || !(NeedsCaughtUpMember(route) || route.Has(kDescribesLogins))) return false;
+  // While a cluster is being founded, no other member is better off.
+  const bool has_cluster = joins_ || kernel_.store_status().revision() > storage::Revision(1);
+  return has_cluster && kernel_.loop().Now() - started_at_ >= kQuickJoin;
+}
+
 void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_view token, Attempt next,
                          absl::AnyInvocable<void(ClientError)> done) {
   if (next == Attempt::kAfterDelay) {

@@ -30,7 +30,7 @@ class Gatekeeper final : public Gate {
  public:
   Gatekeeper(MemberKernel& kernel, CatchUps& catch_ups, Logins& logins, JwtLogins& jwts,
              TokenEnds& token_ends, UsageTable& usage, absl::Duration token_ttl,
-             bool plain_needs_login = false)
+             bool plain_needs_login = false, bool joins = false)
       : kernel_(kernel),
         rights_(kernel.rights()),
         catch_ups_(catch_ups),
@@ -39,12 +39,14 @@ class Gatekeeper final : public Gate {
         token_ends_(token_ends),
         usage_(usage),
         token_ttl_(token_ttl),
-        plain_needs_login_(plain_needs_login) {}
+        plain_needs_login_(plain_needs_login),
+        joins_(joins) {}
 
   ClientError Admit(Origin& origin, const Route& route, std::string_view token, Attempt attempt,
                     Caller* caller) override;
   void Prepare(const Origin& origin, const Route& route, std::string_view token, Attempt next,
                absl::AnyInvocable<void(ClientError)> done) override;
+  bool SendsElsewhere(const Route& route) const override;
   ClientError Recheck(const Origin& origin, const Caller& caller) override;
   Refusal RefusalOf(const Caller& caller) const override;
 
@@ -74,7 +76,9 @@ class Gatekeeper final : public Gate {
   TokenEnds& token_ends_;
   UsageTable& usage_;
   const absl::Duration token_ttl_;
-  const bool plain_needs_login_;          // It also holds for loopback, where a proxy may sit.
+  const bool plain_needs_login_;  // It also holds for loopback, where a proxy may sit.
+  const bool joins_;              // The settings say that the cluster exists already.
+  const absl::Duration started_at_ = kernel_.loop().Now();
   absl::flat_hash_set<int64_t> renewed_;  // in this round
   uint64_t renewal_rounds_ = 0;
   std::unique_ptr<Timer> round_timer_;

@@ -47,7 +47,8 @@ class DraftEditScan : public std::enable_shared_from_this<DraftEditScan> {
     constexpr absl::Duration kScanBudget = absl::Milliseconds(5);
     while (from < before_ && is_whole_) {
       const auto visit = [this](storage::RevisionEvents&& revision) {
-        for (const storage::Event& event : revision.events) Take(event);
+        if (!revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) { Take(event); }))
+          is_whole_ = false;
         return true;
       };
       const absl::StatusOr<storage::Revision> next =
@@ -62,7 +63,6 @@ class DraftEditScan : public std::enable_shared_from_this<DraftEditScan> {
 
  private:
   void Take(const storage::Event& event) {
-    if (event.space != storage::Space::kSystem) return;
     const std::string item_prefix = storage::ConfigDraftItemKey(name_, draft_, {});
     const bool is_item = event.key.starts_with(item_prefix);
     if (!is_item && event.key != storage::ConfigDraftKey(name_, draft_)) return;

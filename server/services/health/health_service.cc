@@ -68,9 +68,10 @@ void HealthService::ReadPlan(storage::Store& store) {
 }
 
 void HealthService::OnApplied(std::span<const storage::RevisionEvents> events) {
-  const bool is_new = std::any_of(events.begin(), events.end(), [](const storage::RevisionEvents& revision) {
-    return std::any_of(revision.events.begin(), revision.events.end(), IsPlan);
-  });
+  bool is_new = false;
+  for (const storage::RevisionEvents& revision : events)
+    revision.ForEach(storage::Space::kSystem,
+                     [&](const storage::Event& event) { is_new = is_new || IsPlan(event); });
   if (!is_new) return;
   ReadPlan(kernel_.store());
   ReconcileAll();

@@ -495,12 +495,22 @@ void Connection::SendFinalGoAway() {
 bool Connection::AdmitsAsGuest(int32_t stream_id, bool needs_place) {
   if (is_turned_away_) return false;
   if (!needs_place || (!close_after_flush_ && core_->places.Claim(*this))) return true;
-  is_turned_away_ = draining_ = final_goaway_sent_ = true;
-  // gRPC's libraries repeat even a write if a GOAWAY says that the server has not seen it.
-  nghttp2_submit_goaway(session_.get(), NGHTTP2_FLAG_NONE, std::max(stream_id - 2, 0), NGHTTP2_NO_ERROR,
-                        nullptr, 0);
-  FlushSoon();
+  TurnAwayFrom(stream_id);
   return false;
+}
+
+void Connection::SendElsewhere(int32_t stream_id) {
+  if (is_turned_away_) return;
+  core_->places.FailNextConnectionOf(*this);
+  TurnAwayFrom(stream_id);
+}
+
+// gRPC's libraries repeat even a write if a GOAWAY says that the server has not seen it.
+void Connection::TurnAwayFrom(int32_t stream_id) {
+  is_turned_away_ = draining_ = final_goaway_sent_ = true;
+  last_served_stream_ = std::max({stream_id - 2, last_served_stream_, last_http_stream_});
+  nghttp2_submit_goaway(session_.get(), NGHTTP2_FLAG_NONE, last_served_stream_, NGHTTP2_NO_ERROR, nullptr, 0);
+  FlushSoon();
 }
 
 void Connection::Cut(std::string_view why) {

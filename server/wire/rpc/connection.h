@@ -12,6 +12,7 @@
 #ifndef CAIRN_SERVER_WIRE_RPC_CONNECTION_H_
 #define CAIRN_SERVER_WIRE_RPC_CONNECTION_H_
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -65,6 +66,10 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   bool CheckPeer();
   // For a connection without a place. Returns false if this stream and all later ones are turned away.
   bool AdmitsAsGuest(int32_t stream_id, bool needs_place);
+  // Tells the client that this stream has not been served, and that it should use another server.
+  void SendElsewhere(int32_t stream_id);
+  bool is_turned_away(int32_t stream_id) const { return is_turned_away_ && stream_id > last_served_stream_; }
+  void OnStarted(int32_t stream_id) { last_served_stream_ = std::max(last_served_stream_, stream_id); }
   // Returns null if the HTTP service refuses this connection.
   std::shared_ptr<HttpLinkHandler> BeginHttpCall(int32_t stream_id);
   void EndHttpCall();
@@ -124,6 +129,7 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   bool Fill();
   void OnPing(const nghttp2_frame& frame);
   void SendFinalGoAway();
+  void TurnAwayFrom(int32_t stream_id);
   // The client broke the protocol: its calls end now. What stands in the write buffer, the GOAWAY that says
   // why last, goes out, and nothing else.
   void Break();
@@ -156,6 +162,7 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   std::shared_ptr<HttpLinkHandler> http_;  // set while the HTTP service counts this connection
   size_t http_streams_ = 0;                // of stream_count_
   int32_t last_http_stream_ = 0;
+  int32_t last_served_stream_ = 0;
   bool serves_only_http_ = false;
 
   PingPolicy ping_policy_;

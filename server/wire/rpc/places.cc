@@ -30,7 +30,21 @@ void Places::OnAccepted(Connection& connection) {
   if (arrivals_.size() > kMaxArrivals) Evict(*arrivals_.front());
 }
 
+void Places::FailNextConnectionOf(Connection& connection) {
+  failures_.push_back({connection.origin().address, std::chrono::steady_clock::now() + kTurnedAwayFor});
+}
+
+bool Places::MustFail(Connection& connection) {
+  while (!failures_.empty() && failures_.front().until < std::chrono::steady_clock::now())
+    failures_.pop_front();
+  const auto found = std::ranges::find(failures_, connection.origin().address, &Failure::address);
+  if (found == failures_.end()) return false;
+  failures_.erase(found);
+  return true;
+}
+
 bool Places::OnHttp2(Connection& connection) {
+  if (MustFail(connection)) return false;
   if (connection.has_place() || TakeFreePlace(connection)) return true;
   Remove(connection);
   const auto now = std::chrono::steady_clock::now();

@@ -36,8 +36,12 @@ class Places {
   // For a connection without a place. Returns false if it gets none.
   bool Claim(Connection& connection);
   void Remove(Connection& connection);
+  // Closes the next HTTP/2 connection from the same address, if it comes within a second. The client then
+  // backs off, while probes and operators on its host still get through.
+  void FailNextConnectionOf(Connection& connection);
 
  private:
+  bool MustFail(Connection& connection);
   bool TakeFreePlace(Connection& connection);
   bool OutranksLargestHolder(Connection& connection) const;
   Connection& VictimOfLargestHolder() const;
@@ -52,6 +56,11 @@ class Places {
   std::deque<Connection*> guests_;    // the oldest first
   std::chrono::steady_clock::time_point guest_replaced_at_;
   absl::flat_hash_map<std::string, std::chrono::steady_clock::time_point> turned_away_at_;  // by network
+  struct Failure {
+    std::string address;
+    std::chrono::steady_clock::time_point until;
+  };
+  std::deque<Failure> failures_;  // the oldest first
 };
 
 }  // namespace cairn::rpc

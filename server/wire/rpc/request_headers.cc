@@ -48,7 +48,7 @@ void RequestHeaders::Reset() {
   part_ = Part::kHeaders;
   rules_ = RequestRules();
   header_bytes_ = 0;
-  has_content_type_ = accepts_gzip_ = false;
+  has_content_type_ = accepts_gzip_ = is_from_cairn_ = false;
   method_ = nullptr;
   DropMetadata();
   token_.clear();
@@ -129,6 +129,7 @@ void RequestHeaders::OnGrpcField(std::string_view name, std::string_view value) 
     return;
   }
   if (!has_content_type_) connection_->early_fields().Add(name, value);
+  if (IsText(name, "user-agent")) is_from_cairn_ = value.ends_with(" cairn");
   if (IsText(name, "token")) {
     token_ = value.substr(0, kMaxTokenBytes);  // The string keeps its capacity for the next call.
   } else if (IsText(name, "grpc-timeout")) {

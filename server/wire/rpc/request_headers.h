@@ -65,6 +65,7 @@ class RequestHeaders {
   bool sends_gzip() const { return encoding_ == Encoding::kGzip; }
   bool has_unknown_encoding() const { return encoding_ == Encoding::kUnknown; }
   bool uses_gzip() const { return sends_gzip() && accepts_gzip_; }
+  bool is_from_cairn() const { return is_from_cairn_; }  // by its user agent
   // Null unless the request is, or may still be, ordinary HTTP.
   HttpCall* http() const { return http_.get(); }
   std::unique_ptr<HttpCall> TakeHttp() { return std::move(http_); }
@@ -101,6 +102,7 @@ class RequestHeaders {
   Encoding encoding_ = Encoding::kIdentity;
   std::string encoding_name_;  // set if it is unknown
   bool accepts_gzip_ = false;
+  bool is_from_cairn_ = false;
   std::unique_ptr<HttpCall> http_;
   std::unique_ptr<Refusal> refusal_;
 };

@@ -159,10 +159,8 @@ void Stream::BeginGrpc(bool end_stream) {
     SubmitStatusOnly(refusal->http_status);
     return DropMetadata();
   }
-  if (!connection_->has_place() && !connection_->AdmitsAsGuest(id_, method_->route.is_limited)) {
-    ResetWith(NGHTTP2_REFUSED_STREAM);
-    return DropMetadata();
-  }
+  if (!connection_->has_place() && !connection_->AdmitsAsGuest(id_, method_->route.is_limited))
+    return TurnAway();
   CountKept();
   if (finished()) return DropMetadata();
   if (request_.timeout() != absl::InfiniteDuration()) {
@@ -175,10 +173,17 @@ void Stream::BeginGrpc(bool end_stream) {
 }
 
 void Stream::Admit(Gate::Attempt attempt) {
+  if (connection_->is_turned_away(id_)) return TurnAway();
   Gate* const gate = connection_->core().gate;
   const ClientError error = gate == nullptr ? ClientError::kOk
                                             : gate->Admit(connection_->origin(), method_->route,
                                                           request_.token(), attempt, &caller_);
+  // cairn's own client tries another member after the refusal, and shows its reason.
+  if ((error != ClientError::kOk || method_->route.Has(kDescribesLogins)) && gate != nullptr &&
+      !request_.is_from_cairn() && gate->SendsElsewhere(method_->route)) {
+    connection_->SendElsewhere(id_);
+    return TurnAway();
+  }
   if (error == ClientError::kOk) return Start();
   const std::optional<Gate::Attempt> next = Gate::AttemptAfter(attempt, error);
   if (!next.has_value()) return RefuseAtStart(error);
@@ -188,6 +193,11 @@ void Stream::Admit(Gate::Attempt attempt) {
                 [stream = boost::intrusive_ptr<Stream>(this), next = *next](ClientError refusal) {
                   stream->AdmitAgain(next, refusal);
                 });
+}
+
+void Stream::TurnAway() {
+  ResetWith(NGHTTP2_REFUSED_STREAM);
+  DropMetadata();
 }
 
 void Stream::RefuseAtStart(ClientError error) {
@@ -235,6 +245,7 @@ void Stream::DropMetadata() {
 
 void Stream::Start() {
   ServerCore& core = connection_->core();
+  connection_->OnStarted(id_);
   ++core.stats.calls_started;
   ++method_->stats.started;
   state_.stage = Stage::kStarted;

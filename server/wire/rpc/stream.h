@@ -148,6 +148,7 @@ class Stream final : public Call, private TimerEntry {
   void DropMetadata();
   void Admit(Gate::Attempt attempt);
   void AdmitAgain(Gate::Attempt attempt, ClientError refusal);
+  void TurnAway();
   void RefuseAtStart(ClientError error);
   void FailRefused(const cairn::Refusal& refusal);
   void Start();

@@ -93,14 +93,15 @@ void Release(const std::string& key, TableTxn* txn) {
 }
 
 void LetGoOfKeys(std::string_view id, const ConsulSession& session, TableTxn* txn) {
-  const std::vector<std::string> keys = Below(ConsulHeldKey(id, ""), txn);
-  if (keys.empty()) return;
+  const std::string prefix = ConsulHeldKey(id, "");
+  if (txn->CountKeys(Space::kSystem, prefix) == 0) return;
   int64_t delay = 0;
   if (session.lock_delay_ns() > 0) {
     const uint64_t delay_ns = std::min(session.lock_delay_ns(), kMaxLockDelayNs);
     delay = txn->GrantLease(static_cast<int64_t>((delay_ns + kSecondNs - 1) / kSecondNs));
   }
-  for (const std::string& key : keys) {
+  txn->ChangeEach(Space::kSystem, prefix, [&](const std::string& held) {
+    const std::string key = held.substr(prefix.size());
     if (session.delete_keys()) {
       txn->Delete(Space::kEtcd, key);
       ForgetKeyMark(key, txn);
@@ -109,7 +110,7 @@ void LetGoOfKeys(std::string_view id, const ConsulSession& session, TableTxn* tx
       txn->Delete(Space::kSystem, ConsulHeldKey(id, key));
     }
     if (delay != 0) txn->Put(Space::kSystem, ConsulDelayKey(key), "", delay);
-  }
+  });
 }
 
 // All but its lease.

@@ -134,20 +134,16 @@ void MarkParents(std::string_view path, TableTxn* txn) {
 // Takes away all below a path, with the leases that v2 gave; `keep_lease` ends by itself.
 void DeleteBelow(const std::string& path, int64_t keep_lease, TableTxn* txn) {
   const std::string below = BelowV2Path(path);
-  std::vector<std::pair<Space, std::string>> keys;
   std::vector<int64_t> leases;
-  txn->VisitKeys(Space::kEtcd, below, [&keys](std::string_view key) {
-    keys.emplace_back(Space::kEtcd, key);
-    return true;
-  });
+  txn->ChangeEach(Space::kEtcd, below, [txn](const std::string& key) { txn->Delete(Space::kEtcd, key); });
   for (const std::string& prefix : {V2TtlKey(below), V2DirectoryKey(below)}) {
-    txn->Visit(Space::kSystem, prefix, [&keys, &leases](std::string_view key, const TableValue& value) {
-      keys.emplace_back(Space::kSystem, key);
+    txn->Visit(Space::kSystem, prefix, [&leases](std::string_view /*key*/, const TableValue& value) {
       if (const int64_t lease = ParseMark(value).lease(); lease != 0) leases.push_back(lease);
       return true;
     });
+    txn->ChangeEach(Space::kSystem, prefix,
+                    [txn](const std::string& key) { txn->Delete(Space::kSystem, key); });
   }
-  for (const auto& [space, key] : keys) txn->Delete(space, key);
   for (const int64_t lease : leases) {
     if (lease != keep_lease) txn->EndLease(lease);
   }

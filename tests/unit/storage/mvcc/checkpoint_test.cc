@@ -84,7 +84,7 @@ TEST(CheckpointTest, AMillionKeysLoadInUnderASecondOfCpuTime) {
     char key[65];
     std::snprintf(key, sizeof key, "%064d", i);
     KeyRecord* record = KeyRecord::New(key);
-    record->newest = {i + 2, i + 2, 1, 0, 0, 256};
+    record->Push({i + 2, i + 2, 1, 0, 0, 256});
     encoder.Add(*record);
     KeyRecord::Delete(record);
   }
@@ -111,7 +111,7 @@ std::string Checkpoint(const std::vector<std::string>& etcd, const std::vector<s
     for (const std::string& key : space == Space::kEtcd ? etcd : system) {
       KeyRecord* record = KeyRecord::New(key);
       record->space = space;
-      record->newest = {2, 2, 1, 0, 0, 1};
+      record->Push({2, 2, 1, 0, 0, 1});
       encoder.Add(*record);
       KeyRecord::Delete(record);
     }

@@ -74,7 +74,7 @@ class TreeRun {
     std::vector<KeyRecord*> records;
     for (const auto& [key, live] : model_) {
       records.push_back(KeyRecord::New(key));
-      records.back()->newest.version = live ? 1 : 0;
+      records.back()->Push({.mod = 1, .version = live ? 1 : 0});
     }
     tree_.BulkLoad(std::move(records));
   }
@@ -85,13 +85,13 @@ class TreeRun {
     if (known) return;
     KeyRecord* record = tree_.Insert(key);
     model_.insert(at, {key, true});
-    record->newest.version = 1;
+    record->Push({.mod = 1, .version = 1});
     tree_.AddLive(key, 1);
   }
   void SetLive(size_t at, bool live) {
     auto& [key, was_live] = model_[at];
     if (was_live == live) return;
-    tree_.Find(key)->newest.version = live ? 1 : 0;
+    tree_.Find(key)->Push({.mod = 1, .version = live ? 1 : 0});
     tree_.AddLive(key, live ? 1 : -1);
     was_live = live;
   }
@@ -124,7 +124,7 @@ class TreeRun {
     for (const auto& [key, live] : model_) {
       ASSERT_TRUE(cursor.Valid());
       ASSERT_EQ(cursor.record()->key(), key);
-      ASSERT_EQ(cursor.record()->newest.live(), live);
+      ASSERT_EQ(cursor.record()->live(), live);
       cursor.Next();
     }
     ASSERT_FALSE(cursor.Valid());
@@ -167,7 +167,7 @@ TEST(KeyIndexTest, CountsAndOrderMatchAMapUnderRandomChanges) {
     for (const auto& [expected, live] : model) {
       ASSERT_TRUE(cursor.Valid());
       ASSERT_EQ(cursor.record()->key(), expected);
-      ASSERT_EQ(cursor.record()->history, nullptr);
+      ASSERT_EQ(cursor.record()->versions(), 1U);
       cursor.Next();
     }
     ASSERT_FALSE(cursor.Valid());

@@ -50,6 +50,8 @@ class Surroundings final : public NodeObserver, public Net, public Random {
   void OnSnapshotGivenUp(raft::NodeId, const std::string&) override {}
   void OnStateReplaced(const storage::SnapshotManifest&) override {}
   void OnQuarantined(const std::string&) override { events.emplace_back("quarantined"); }
+  void OnIndexDropped() override {}
+  void OnMustReopen() override {}
   void OnRebuilt() override {}
   void OnWritesStopped(const std::string&) override { events.emplace_back("writes stopped"); }
   void OnWritesResumed() override {}

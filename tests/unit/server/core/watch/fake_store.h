@@ -160,6 +160,11 @@ class FakeStore : public storage::Store {
   storage::QuotaCharges ChargesOf(const internal::Command&, const storage::TableCommand*) const override {
     return {};
   }
+  const storage::QuotaUse* QuotaWithHistory(const internal::Command&, const storage::TableCommand*,
+                                            storage::HistorySize) const override {
+    return nullptr;
+  }
+  std::shared_ptr<void> DropIndex() override { return nullptr; }
   uint64_t KeysInRanges(const internal::Command&) const override { return 0; }
   bool FindLease(storage::LeaseId, storage::LeaseInfo*) const override { return false; }
   std::vector<std::string> KeysOfLease(storage::LeaseId) const override { return {}; }

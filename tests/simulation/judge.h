@@ -1,0 +1,26 @@
+// A judge scores an automatic decision on both of its errors. It knows the truth of a simulated world, looks
+// only at what callers receive, and shares no code with the rules.
+#ifndef CAIRN_TESTS_SIMULATION_JUDGE_H_
+#define CAIRN_TESTS_SIMULATION_JUDGE_H_
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+namespace cairn::sim {
+
+struct JudgeRow {
+  const char* demand;
+  // Draws a world and an event. Returns what went wrong, or nothing.
+  std::string (*run)(uint64_t seed);
+};
+
+// When a member gives up history, and when it refuses writes.
+std::span<const JudgeRow> RoomRows();
+
+// Prints the misses of each row with their seeds. Returns true if there are none.
+bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds);
+
+}  // namespace cairn::sim
+
+#endif  // CAIRN_TESTS_SIMULATION_JUDGE_H_
