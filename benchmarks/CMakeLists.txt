@@ -23,7 +23,8 @@ if(CAIRN_TESTS)
   add_test(NAME migration_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/migration --smoke --dir ${CMAKE_BINARY_DIR}/migration_smoke)
   set_tests_properties(migration_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks")
   add_test(NAME backup_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/backup --smoke)
-  set_tests_properties(backup_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
+  add_test(NAME memory_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/memory --smoke)
+  set_tests_properties(backup_load_smoke memory_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
   add_test(NAME eureka_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eureka --smoke)
   set_tests_properties(eureka_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"

@@ -91,13 +91,13 @@ class Method:
 class Caller:
     """A connection to one member, with each service as an attribute. Every call carries `token`, if that is set."""
 
-    def __init__(self, endpoint, token=None, credentials=None):
+    def __init__(self, endpoint, token=None, credentials=None, options=()):
         self.endpoint = endpoint
         self.token = token
         if credentials is None:
-            self.channel = grpc.insecure_channel(endpoint, options=CHANNEL_OPTIONS)
+            self.channel = grpc.insecure_channel(endpoint, options=[*CHANNEL_OPTIONS, *options])
         else:
-            self.channel = grpc.secure_channel(endpoint, credentials, options=CHANNEL_OPTIONS)
+            self.channel = grpc.secure_channel(endpoint, credentials, options=[*CHANNEL_OPTIONS, *options])
         for api in apis():
             for name, service in api.services.items():
                 methods = {method.name: Method(self, api, method) for method in service.methods}
@@ -207,9 +207,9 @@ class AuthCluster(Cluster):
                 setattr(service, name, functools.partial(call, metadata=self.root.call_options()["metadata"]))
         return client
 
-    def caller(self, member=0, token=None):
+    def caller(self, member=0, token=None, options=()):
         """Returns a new connection, which is closed with the cluster."""
-        return self._callers.enter_context(Caller(self.endpoints[member], token))
+        return self._callers.enter_context(Caller(self.endpoints[member], token, options=options))
 
     def enable(self):
         """Turns authentication on, and logs `root` in."""

@@ -33,7 +33,8 @@ Replayer::Replayer() : engine_(&disk_, WithoutFlushes()), checkpoints_(&checkpoi
 uint32_t Replayer::Apply(const raft::Entry& entry) {
   storage::Outcome outcome;
   store_->Apply({&entry, 1}, &outcome);
-  const absl::Status committed = store_->Commit();
+  absl::Status committed = store_->Commit();
+  while (storage::IsCommitUnderWay(committed)) committed = store_->Commit();
   CAIRN_CHECK(committed.ok()) << "entry " << entry.index << ": " << committed;
   return static_cast<uint32_t>(store_->state_hash());
 }

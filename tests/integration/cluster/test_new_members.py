@@ -3,11 +3,12 @@
 import concurrent.futures
 import os
 import pathlib
+import time
 
 import pytest
 from harness import wait_until
 from harness import zookeeper as zk
-from harness.auth import NO_LOGIN, PATIENCE_SECONDS, AuthCluster, ask_http, outcome
+from harness.auth import NO_LOGIN, PATIENCE_SECONDS, AuthCluster, Caller, ask_http, outcome
 from harness.logins import Cairn, own_settings
 from harness.slow import ThinLink
 
@@ -20,6 +21,8 @@ ABOUT_THE_MEMBER = (
 )  # fmt: skip
 # These routes are open, but a client that hears "authentication is off" would not ask another member.
 ABOUT_LOGINS = ("/Authenticate", "/AuthStatus", "/ListSignOns", "/auth/authenticate", "/auth/status")
+# A new member gives cairn's own client a reason, and sends other gRPC clients away.
+AS_CAIRN = [("grpc.secondary_user_agent", "cairn")]
 
 
 @pytest.fixture(autouse=True)
@@ -39,7 +42,7 @@ def guarded_routes():
 
 
 def assert_serves_nothing(cluster, number):
-    member, caller = cluster.members[number], cluster.caller(number)
+    member, caller = cluster.members[number], cluster.caller(number, options=AS_CAIRN)
 
     def is_refused(route):
         port, method, path = route
@@ -109,13 +112,37 @@ def test_a_member_that_restarts_during_its_rebuild_serves_nothing(server):
             observer.kill()
             voter.kill()
             observer.start()
-            code, _ = outcome(cluster.caller(1).KV.Range, key=b"large", serializable=True)
+            code, _ = outcome(cluster.caller(1, options=AS_CAIRN).KV.Range, key=b"large", serializable=True)
             assert code in ("UNAVAILABLE", "DATA_LOSS")
 
             link.limit = float("inf")
             voter.start()
             read = cluster.caller(1).KV.Range
             wait_until(lambda: read(key=b"large", serializable=True).count, PATIENCE_SECONDS, "the rebuild")
+
+
+@pytest.mark.parametrize("policy", ["round_robin", "pick_first"])
+def test_a_joining_member_costs_a_client_with_several_addresses_no_call(server, policy):
+    with AuthCluster(server, observers=1, start=False) as cluster:
+        voter, observer = cluster.members
+        with ThinLink.before(observer, limit=0) as link:
+            cluster.add_observers()
+            for number in range(30):
+                cluster.root.KV.Put(key=b"large%d" % number, value=os.urandom(100_000))
+            link.limit = 1_500_000
+            observer.start()
+            status = cluster.caller(1).Maintenance.Status
+            wait_until(lambda: status().header.revision >= 2, PATIENCE_SECONDS, "the first keys at the observer")
+            time.sleep(1)  # Calls wait in a member's first second.
+            both = f"ipv4:{observer.endpoint},{voter.endpoint}"
+            with Caller(both, options=[("grpc.lb_policy_name", policy)]) as client:
+                for count in range(1, 30):
+                    client.KV.Put(key=b"k")
+                    assert client.KV.Range(key=b"k", serializable=True).kvs[0].version == count
+                    time.sleep(0.02)  # The client connects again meanwhile.
+                assert ask_http(observer.endpoint, "GET", "/livez")[0] == 200
+            link.limit = float("inf")
+            wait_until(lambda: cluster.caller(1).KV.Range(key=b"k").count, PATIENCE_SECONDS, "a read at the observer")
 
 
 def is_ready(member):

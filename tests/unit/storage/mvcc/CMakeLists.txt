@@ -7,6 +7,7 @@ cairn_test(mvcc_test
     ${unit}/storage/tables/consul/consul_rules_test.cc
     ${unit}/storage/tables/consul/consul_store_test.cc
     counted_tree_test.cc
+    event_tail_test.cc
     failure_scenarios_test.cc
     key_table_test.cc
     ${unit}/storage/tables/registry/last_resort_test.cc

@@ -250,6 +250,30 @@ TEST_P(ClusterChangesTest, ClearsOneAlarmOrAllOfAMemberOrAllOfATypeOrAll) {
   EXPECT_EQ(AlarmsIn(nothing.results.at(0).result), "");
 }
 
+TEST_P(ClusterChangesTest, OnlyAnOperatorClearsAnOperatorsAlarm) {
+  using Change = internal::AlarmChange;
+  Command raise;
+  raise.mutable_raise_level()->set_level(NumberOf(Level::kFairGuards));
+  h_.ChangeConfiguration(VotersOf({1, 2}), {FoundingCommand(kCluster, {1, 2}), raise});
+  const auto stands_after = [this](bool clear, Change::Author author) {
+    Command command = AlarmCommand(clear, 2, NOSPACE);
+    command.mutable_alarm_change()->set_author(author);
+    EXPECT_EQ(Error(command), ClientError::kOk);
+    h_.Flush();
+    h_.CrashAndReplay(1);
+    return !Alarms().empty();
+  };
+  for (const auto author : {Change::OPERATOR, Change::MEMBER}) EXPECT_TRUE(stands_after(false, author));
+  for (const auto author : {Change::MEMBER, Change::LEADER}) EXPECT_TRUE(stands_after(true, author));
+  EXPECT_FALSE(stands_after(true, Change::OPERATOR));
+
+  EXPECT_TRUE(stands_after(false, Change::MEMBER));
+  EXPECT_FALSE(stands_after(true, Change::LEADER));
+  EXPECT_EQ(Of(2).space_alarm(), Change::LEADER);
+  EXPECT_FALSE(stands_after(true, Change::MEMBER));
+  EXPECT_EQ(Of(2).space_alarm(), Change::UNKNOWN);
+}
+
 TEST_P(ClusterChangesTest, AnAlarmIsOfAMemberOrOfTheClusterAsAWhole) {
   Found();
   EXPECT_EQ(Error(AlarmCommand(false, 9, NOSPACE)), ClientError::kMemberNotFound);

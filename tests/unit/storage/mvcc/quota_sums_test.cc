@@ -94,6 +94,26 @@ TEST_F(QuotaSumsTest, FollowsRandomChangesCompactionsAndCrashes) {
   EXPECT_FALSE(harness_.store().Quotas().empty());
 }
 
+TEST_F(QuotaSumsTest, HistoryCountsForTheInnermostQuotaUntilACompaction) {
+  for (const char* prefix : {"a", "ab", "b"}) SetQuota(prefix);
+  for (int i = 0; i < 4; ++i) Put("abc", 10'000);
+  const auto has_history = [this](const std::string& key, uint64_t bytes) {
+    harness_.Background();
+    return harness_.store().QuotaWithHistory(PutCommand(key, ""), nullptr, {bytes, bytes}) != nullptr;
+  };
+  for (int start = 0; start < 2; ++start) {
+    EXPECT_TRUE(has_history("abd", 30'000));
+    EXPECT_FALSE(has_history("abd", 31'000));
+    for (const char* other : {"ac", "b", "c"}) EXPECT_FALSE(has_history(other, 1)) << other;
+    harness_.Flush();
+    harness_.CrashAndReplay(1);
+  }
+  Do("delete_range {key: 'abc'}");
+  EXPECT_TRUE(has_history("abd", 40'000));
+  Do(absl::StrCat("compact {revision: ", harness_.store().revision().value(), "}"));
+  EXPECT_FALSE(has_history("abd", 1));
+}
+
 TEST_F(QuotaSumsTest, ChargesOnlyGrowthToEveryEnclosingQuota) {
   using Bytes = std::map<std::string, uint64_t>;
   for (const char* prefix : {"a", "ab", "b"}) SetQuota(prefix);

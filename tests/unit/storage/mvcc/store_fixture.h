@@ -26,8 +26,8 @@ inline constexpr uint64_t kSelf = 7;
 inline void CommitAll(Store& store, StateEngine& engine, StoreDisk& disk) {
   absl::Status status = store.Commit();
   while (absl::IsUnavailable(status)) {
-    bool flushed = false;
-    engine.Flush([&](absl::Status) { flushed = true; });
+    bool flushed = IsCommitUnderWay(status);
+    if (!flushed) engine.Flush([&](absl::Status) { flushed = true; });
     while (!flushed) disk.WaitAndDrain();
     status = store.Commit();
   }

@@ -59,6 +59,7 @@ class ModelRun {
     options.checkpoint_min_events = 50 + Below(300);
     options.flush_work = 20 + Below(400);
     options.hot_value_bytes = Chance(50) ? 4096 : 1 << 20;
+    if (options.flush_work % 2 == 0) options.deletion_bytes = options.flush_work;  // up to two events
     return options;
   }
 
@@ -412,7 +413,10 @@ class ModelRun {
   }
   void CompareEvents(const std::vector<RevisionEvents>& found, int64_t from) {
     auto expected = model_.events().lower_bound(from);
-    for (const RevisionEvents& revision : found) {
+    for (const RevisionEvents& with_tail : found) {
+      RevisionEvents revision{with_tail.revision, {}};
+      for (const Space space : {Space::kSystem, Space::kEtcd})
+        ASSERT_TRUE(with_tail.ForEach(space, [&](const Event& event) { revision.events.push_back(event); }));
       ASSERT_NE(expected, model_.events().end());
       ASSERT_EQ(revision.revision.value(), expected->first);
       if (revision.events.at(0).space == Space::kSystem) {

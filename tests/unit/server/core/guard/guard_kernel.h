@@ -82,6 +82,8 @@ class GuardKernel final : public MemberKernel {
   raft::NodeId leader_is{1};
   bool caught_up = true;  // has applied all that is committed
   bool in_step = true;
+  std::vector<MemberInfo> members;
+  std::vector<raft::PeerStatus> peers;
   ClientError failure = ClientError::kOk;  // of every proposal
   bool holds = false;                      // proposals wait for Answer()
   std::vector<internal::Command> proposed;
@@ -136,7 +138,7 @@ class GuardKernel final : public MemberKernel {
   WatchHub& watches() override { Unexpected(); }
   void AddSystemListener(const Caller&, SystemListener*) override { Unexpected(); }
   void RemoveSystemListener(SystemListener*) override { Unexpected(); }
-  std::vector<MemberInfo> Members() const override { return {}; }
+  std::vector<MemberInfo> Members() const override { return members; }
   void ChangeMembers(const Caller&, internal::MemberChange, ErrorDone) override { Unexpected(); }
   void TakeSnapshot(const Caller&, SnapshotDone) override { Unexpected(); }
   void FollowLog(const Caller&, std::optional<LogPosition>, FollowDone) override { Unexpected(); }
@@ -171,6 +173,7 @@ class GuardKernel final : public MemberKernel {
     KernelStatus status;
     status.leader = leader_is;
     status.in_step = in_step;
+    status.peers = peers;
     status.committed_index = raft::LogIndex(10);
     status.applied_index = raft::LogIndex(caught_up ? 10 : 9);
     return status;

@@ -1,6 +1,7 @@
 #include "server/core/guard/history_relief.h"
 
 #include "gtest/gtest.h"
+#include "server/core/guard/guard.h"
 #include "tests/unit/server/core/guard/guard_kernel.h"
 
 namespace cairn::server {
@@ -10,95 +11,102 @@ class HistoryReliefTest : public testing::Test {
  protected:
   static constexpr uint64_t kPercent = 1 << 20;
 
-  HistoryReliefTest() { store_.at = storage::Revision(8000); }
+  HistoryReliefTest() {
+    store_.at = storage::Revision(8000);
+    Restart();
+  }
 
-  // Lets three seconds pass while the store takes so many percent of the quota.
-  void Use(uint64_t percent) {
-    store_.disk = percent * kPercent;
-    kernel_.fake_loop().Advance(absl::Seconds(3));
-    quota_.Tick();
-    relief_.Tick();
+  void Restart(bool is_soft = true) {
+    GuardOptions options;
+    options.quota_backend_bytes = 100 * kPercent;
+    options.auto_compaction.is_soft = is_soft;
+    guard_ = std::make_unique<Guard>(options, kernel_, std::make_shared<FakeVolume>(), log_);
+    guard_->Start();
+  }
+  // Lets a second pass while current data and history take so many percent of the quota.
+  void Use(uint64_t current, uint64_t history) {
+    store_.live = current * kPercent;
+    store_.estimates.history_bytes = history * kPercent;
+    store_.disk = (current + history) * kPercent;
+    kernel_.fake_loop().Advance(absl::Seconds(1));
   }
   int64_t kept() const { return store_.at.value() - store_.compacted.value(); }
 
   GuardKernel kernel_;
   GuardStore& store_ = kernel_.fake_store();
   LinesLogger log_;
-  SpaceAlarm alarm_{kernel_, log_};
-  Quota quota_{100 * kPercent, kernel_, alarm_, log_};
-  HistoryRelief relief_{/*is_soft=*/true, quota_, kernel_, log_};
+  std::unique_ptr<Guard> guard_;
 };
 
 TEST_F(HistoryReliefTest, TheFullerTheStoreIsTheLessHistoryStays) {
-  Use(69);
+  Use(0, 69);
   EXPECT_EQ(kept(), 8000);
-  Use(70);
+  Use(0, 70);
   EXPECT_EQ(kept(), 4000);
-  Use(40);
-  Use(85);
+  Use(0, 40);
+  Use(0, 85);
   EXPECT_EQ(kept(), 500);
-  Use(40);
-  Use(93);
+  Use(0, 40);
+  Use(0, 93);
   EXPECT_EQ(kept(), 0);
 }
 
-TEST_F(HistoryReliefTest, GoesOnWhileACompactionFreesTooLittleAndThenWaitsForGrowth) {
+TEST_F(HistoryReliefTest, GoesOnWhileACompactionFreesTooLittle) {
   for (const int64_t expected : {4000, 500, 0}) {
-    Use(72);
+    Use(0, 72);
     EXPECT_EQ(kept(), expected);
   }
-  store_.at = storage::Revision(8800);
-  for (const uint64_t percent : {72, 72, 85}) Use(percent);
-  EXPECT_EQ(kept(), 800);
-  Use(86);
-  EXPECT_EQ(kept(), 100);
 }
 
-TEST_F(HistoryReliefTest, AStoreWithMuchCurrentDataKeepsItsHistory) {
-  store_.live = 70 * kPercent;
-  for (int tick = 0; tick < 10; ++tick) Use(75);
+TEST_F(HistoryReliefTest, BesideMuchCurrentDataHistoryMayTakeHalfOfTheRestAlsoAfterARestart) {
+  for (int start = 0; start < 3; ++start) {
+    Use(82, 8);
+    Restart();
+  }
+  EXPECT_EQ(kept(), 8000);
+  Use(82, 10);
   EXPECT_EQ(kept(), 4000);
-  store_.live = 0;
-  Use(30);
-  Use(70);
-  EXPECT_EQ(kept(), 2000);
 }
 
 TEST_F(HistoryReliefTest, WaitsForTheSpaceOfAnEarlierCompaction) {
   store_.frees_space = true;
-  Use(95);
+  Use(0, 95);
   store_.frees_space = false;
-  Use(40);
+  Use(0, 40);
   EXPECT_EQ(kept(), 8000);
 }
 
-TEST_F(HistoryReliefTest, TheAlarmOfAnotherMemberEndsAllHistoryUnlessItIsSmall) {
+TEST_F(HistoryReliefTest, OnlyTheFullMemberJudgesItsAlarmAndOnlyIfHistoryEndsIt) {
   store_.alarms.insert({2, etcdserverpb::NOSPACE});
-  Use(1);
+  Use(0, 50);
+  Use(101, 5);
+  EXPECT_TRUE(kernel_.NoSpace());
+  Use(95, 11);
   EXPECT_EQ(kept(), 8000);
-  Use(50);
+  Use(85, 21);
   EXPECT_EQ(kept(), 0);
 }
 
-TEST_F(HistoryReliefTest, OnlyALeaderWithASoftRetentionProposes) {
+TEST_F(HistoryReliefTest, AFollowerProposesIfItIsInStepAndTheRetentionIsSoft) {
   kernel_.leader_is = raft::NodeId(2);
-  Use(95);
-  kernel_.leader_is = kernel_.self();
-  HistoryRelief binding(/*is_soft=*/false, quota_, kernel_, log_);
-  binding.Tick();
-  binding.OnWrite();
-  EXPECT_TRUE(kernel_.proposed.empty());
-  relief_.OnWrite();
+  Restart(/*is_soft=*/false);
+  Use(0, 95);
+  kernel_.in_step = false;
+  Restart();
+  Use(0, 95);
+  EXPECT_EQ(kept(), 8000);
+  kernel_.in_step = true;
+  EXPECT_EQ(guard_->Admit(300), ClientError::kOk);
   EXPECT_EQ(kept(), 0);
 }
 
 TEST_F(HistoryReliefTest, AFailedProposalIsRepeatedAfterAPause) {
   kernel_.failure = ClientError::kNoLeader;
-  Use(75);
-  relief_.OnWrite();
-  EXPECT_EQ(kernel_.proposed.size(), 1u);
+  Use(0, 75);
   kernel_.failure = ClientError::kOk;
-  Use(75);
+  Use(0, 75);
+  EXPECT_EQ(kept(), 8000);
+  Use(0, 75);
   EXPECT_EQ(kept(), 4000);
 }
 

@@ -1,14 +1,8 @@
 // What a member does before its memory, its disk or its quota ends.
-#include <unistd.h>
-
-#include <filesystem>
-#include <fstream>
 #include <memory>
-#include <string>
 
 #include "gtest/gtest.h"
 #include "server/core/guard/guard.h"
-#include "server/core/guard/process_memory.h"
 #include "storage/ports/free_space.h"
 #include "tests/unit/server/core/guard/guard_kernel.h"
 
@@ -98,12 +92,13 @@ TEST_F(ShortRoomTest, BuffersAloneStopNoWrite) {
 TEST_F(ShortRoomTest, ADeletionMustFitIntoTheMemoryUnlessItIsSmall) {
   Begin();
   UseMemory(90, 70);
-  EXPECT_TRUE(guard_->MayDelete(100'000));
-  EXPECT_FALSE(guard_->MayDelete(200'000));
+  EXPECT_TRUE(guard_->HasMemoryFor({.deleted_keys = 3'000'000}));
+  EXPECT_TRUE(guard_->HasMemoryFor({.deleted_keys = 200'000, .answer_bytes = 2 * kHundredth}));
+  EXPECT_FALSE(guard_->HasMemoryFor({.deleted_keys = 200'000, .answer_bytes = 4 * kHundredth}));
   EXPECT_TRUE(guard_->NeedsRoomSoon());
   UseMemory(99, 70);
-  EXPECT_FALSE(guard_->MayDelete(1001));
-  EXPECT_TRUE(guard_->MayDelete(1000));
+  EXPECT_FALSE(guard_->HasMemoryFor({.deleted_keys = 3'000'000}));
+  EXPECT_TRUE(guard_->HasMemoryFor({.deleted_keys = 100'000, .answer_bytes = 1'500'000}));
 }
 
 TEST_F(ShortRoomTest, AnObserversMemoryStopsOnlyItsOwnClients) {
@@ -154,7 +149,7 @@ TEST_F(ShortRoomTest, AHardRetentionKeepsHistoryAndStopsTheUserThatHasMadeIt) {
   EXPECT_EQ(store_.compacted.value(), 0);
 }
 
-TEST_F(ShortRoomTest, WritesGoOnWhileTheLeaderHasYetToGiveUpHistory) {
+TEST_F(ShortRoomTest, WritesGoOnWhileHistoryHasYetToGo) {
   kernel_.leader_is = raft::NodeId(2);
   Begin();
   store_.estimates.history_bytes = store_.disk = 120 * kHundredth;
@@ -164,28 +159,6 @@ TEST_F(ShortRoomTest, WritesGoOnWhileTheLeaderHasYetToGiveUpHistory) {
   store_.estimates.history_bytes = store_.disk = 151 * kHundredth;
   Pass();
   EXPECT_TRUE(kernel_.NoSpace());
-}
-
-TEST(ControlGroupTest, TheLowestLimitOnTheWayCountsInBothVersions) {
-  const std::filesystem::path root =
-      std::filesystem::path(testing::TempDir()) / ("groups" + std::to_string(getpid()));
-  const auto write = [&root](const std::string& path, const std::string& text) {
-    std::filesystem::create_directories((root / path).parent_path());
-    std::ofstream(root / path) << text << "\n";
-  };
-  EXPECT_EQ(ReadControlGroupLimit(root), 0U);
-  write("proc/self/cgroup", "0::/pod/member");
-  write("sys/fs/cgroup/pod/member/memory.max", "max");
-  EXPECT_EQ(ReadControlGroupLimit(root), 0U);
-  write("sys/fs/cgroup/pod/memory.max", "3000");
-  EXPECT_EQ(ReadControlGroupLimit(root), 3000U);
-  write("proc/self/cgroup", "0::/");
-  write("sys/fs/cgroup/memory.max", "2000");
-  EXPECT_EQ(ReadControlGroupLimit(root), 2000U);
-  write("proc/self/cgroup", "5:cpu,cpuacct:/docker/1\n4:memory:/docker/1");
-  write("sys/fs/cgroup/memory/memory.limit_in_bytes", "1000");
-  EXPECT_EQ(ReadControlGroupLimit(root), 1000U);
-  std::filesystem::remove_all(root);
 }
 
 }  // namespace

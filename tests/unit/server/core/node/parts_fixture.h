@@ -180,7 +180,7 @@ class PartsTest : public testing::Test {
                    {[this](storage::Outcome outcome) { OnApplied(std::move(outcome)); },
                     [this](const absl::Status&) { outside_.events.emplace_back("damage"); }}};
   LogFeed feed_{context_, integrity_};
-  StateTransfer transfer_{context_, peers_, log_writer_, integrity_, applier_, feed_};
+  StateTransfer transfer_{context_, peers_, log_writer_, integrity_, applier_, feed_, [] { return nullptr; }};
 
  private:
   static NodeOptions Options() {

@@ -20,6 +20,15 @@
 
 namespace cairn::server {
 
+struct FakeTail final : storage::EventTail {
+  absl::Status Visit(storage::Space, absl::FunctionRef<void(const storage::Event&)> visit) const override {
+    for (const storage::Event& event : events) visit(event);
+    return absl::OkStatus();
+  }
+
+  std::vector<storage::Event> events;
+};
+
 class FakeStore : public storage::Store {
  public:
   explicit FakeStore(Loop* loop) : loop_(loop) {}
@@ -66,6 +75,17 @@ class FakeStore : public storage::Store {
   }
   storage::RevisionEvents Delete(std::string key) {
     return Write({{.key = std::move(key), .is_delete = true}});
+  }
+
+  // Only the first change stays outside the tail.
+  storage::RevisionEvents WriteWithTail(const std::vector<Change>& changes) {
+    storage::RevisionEvents made = Write(changes);
+    const auto tail = std::make_shared<FakeTail>();
+    tail->events.assign(made.events.begin() + 1, made.events.end());
+    for (const storage::Event& event : tail->events) tail->Note(event.space, event.key);
+    made.events.resize(1);
+    made.tail = tail;
+    return history_[revision_] = made;
   }
 
   void Compact(storage::Revision at) {
