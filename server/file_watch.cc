@@ -9,8 +9,10 @@ namespace {
 constexpr const char* kAfterReplacedWal =
     "exclude the data directory from every clean-up and rotation of *.log: those files hold data";
 constexpr const char* kAfterLostFile =
-    "move the file back, or replace the member. If a majority has lost files, do not stop them: first try "
-    "cairn snapshot save, or read the data";
+    "move the file back, or replace the member. If you have put a copy there, restart the member. If a "
+    "majority "
+    "has lost files, do not stop them: try cairn snapshot save, or else read the keys with cairn get "
+    "--serializable";
 
 }  // namespace
 
@@ -34,7 +36,8 @@ void FileWatch::Look() {
 
 void FileWatch::OnLooked(const std::string& lost) {
   if (!lost.empty() && lines_.Allow(kernel_.loop().Now(), lost)) {
-    log_.Error(absl::StrCat("a data file is missing, so this member stores no writes: ", kAfterLostFile),
+    log_.Error(absl::StrCat("a data file is missing or was replaced, so this member stores no writes: ",
+                            kAfterLostFile),
                {{"file", lost}});
   } else if (lost.empty() && !lost_.empty()) {
     log_.Info("this member has all files that it needs, and stores writes again", {});
@@ -47,7 +50,7 @@ void FileWatch::OnLooked(const std::string& lost) {
 void FileWatch::OnWalReplaced(const std::string& path) {
   replaced_ = path;
   replaced_at_ = kernel_.loop().Now();
-  log_.Warn(absl::StrCat("a write-ahead log was deleted or emptied, and its data is saved again: ",
+  log_.Warn(absl::StrCat("a write-ahead log was deleted or changed, and its data is saved again: ",
                          kAfterReplacedWal),
             {{"file", path}});
 }
@@ -58,15 +61,14 @@ std::optional<v1::Finding> FileWatch::Judge() const {
   finding.set_member_id(kernel_.self().value());
   if (!lost_.empty()) {
     finding.set_severity(v1::Finding::CRITICAL);
-    finding.set_text(
-        absl::StrCat(lost_, " is missing, so the member stores no writes, and cannot start again"));
+    finding.set_text(absl::StrCat(lost_, " is missing or was replaced, so the member stores no writes"));
     finding.set_next_step(kAfterLostFile);
     return finding;
   }
   if (kernel_.loop().Now() - replaced_at_ > absl::Hours(24)) return std::nullopt;
   finding.set_severity(v1::Finding::WARNING);
   finding.set_text(absl::StrCat("the write-ahead log ", replaced_,
-                                " was deleted or emptied; the member has saved its data again"));
+                                " was deleted or changed; the member has saved its data again"));
   finding.set_next_step(kAfterReplacedWal);
   return finding;
 }

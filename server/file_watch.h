@@ -24,7 +24,7 @@ class FileWatch {
  public:
   FileWatch(Kernel& kernel, storage::MemberStorage& storage, Logger& log)
       : kernel_(kernel), storage_(storage), log_(log) {
-    LookLater();
+    Look();
   }
 
   void OnWalReplaced(const std::string& path);

@@ -485,6 +485,7 @@ void Server::MakeNode() {
   GuardOptions guard;
   guard.quota_backend_bytes = options_.quota_backend_bytes;
   guard.auto_compaction = options_.auto_compaction;
+  guard.queries = &node_->queries();
   guard.memory = {ReadUsedMemory, [setting = options_.memory_limit_bytes] {
                     return setting == 0 ? ReadMemoryLimit()
                                         : static_cast<uint64_t>(std::max<int64_t>(setting, 0));

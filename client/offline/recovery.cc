@@ -125,13 +125,15 @@ absl::StatusOr<Advice> Advise(const std::vector<Survivor>& survivors) {
                      "nothing is lost. Recovery is needed only if their peer "
                      "addresses have changed all at once, so that none finds the others."));
   } else {
-    advice.statements.push_back(absl::StrCat(
-        "Of ", voters, " voters ", here, here == 1 ? " is" : " are", " here, and ", needed,
-        " make a majority. Writes that were acknowledged after log index ", std::min(committed, last).value(),
-        " may be lost: they may be on the missing members alone."));
+    const std::optional<std::string> lost_log = WarningOfLostLog(recommended);
+    advice.statements.push_back(
+        lost_log.has_value()
+            ? *lost_log
+            : absl::StrCat("Of ", voters, " voters ", here, here == 1 ? " is" : " are", " here, and ", needed,
+                           " make a majority. Writes that were acknowledged after log index ",
+                           std::min(committed, last).value(),
+                           " may be lost: they may be on the missing members alone."));
     if (const std::optional<std::string> warning = WarningOfObserver(recommended))
-      advice.statements.push_back(*warning);
-    if (const std::optional<std::string> warning = WarningOfLostLog(recommended))
       advice.statements.push_back(*warning);
   }
   for (const Survivor& survivor : survivors) {
@@ -146,13 +148,13 @@ absl::StatusOr<Advice> Advise(const std::vector<Survivor>& survivors) {
         "Entries ", committed.value() + 1, " to ", last.value(), " are in the log of ", NameOf(recommended),
         " and not known to be committed. They are kept: a write whose client got no answer, or an error, may "
         "turn out to have happened."));
-  } else {
+  } else if (recommended.survey.log_loss.empty()) {
     advice.statements.push_back(
         absl::StrCat("All entries in the log of ", NameOf(recommended), " are known to be committed."));
   }
   for (const Survivor& survivor : survivors) {
     const raft::LogIndex known = survivor.survey.hard_state.commit;
-    if (known <= survivor.survey.applied_index) continue;
+    if (known <= survivor.survey.applied_index || !survivor.survey.log_loss.empty()) continue;
     advice.statements.push_back(absl::StrCat(
         NameOf(survivor), " has ", known - survivor.survey.applied_index,
         " committed entries in its log that its state on the disk lacks: the revision shown does not count "

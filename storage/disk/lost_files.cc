@@ -1,35 +1,52 @@
 #include "storage/disk/lost_files.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <vector>
 
 #include "common/file.h"
 
 namespace cairn::storage {
-namespace {
-
-std::vector<std::string> NeededFilesOf(rocksdb::DB& db) {
-  std::vector<std::string> paths = {db.GetName() + "/CURRENT"};
-  const std::string manifest = ReadWholeFile(paths.front()).bytes;
-  if (manifest.ends_with('\n')) paths.push_back(db.GetName() + "/" + manifest.substr(0, manifest.size() - 1));
-  std::vector<rocksdb::LiveFileMetaData> tables;
-  db.GetLiveFilesMetaData(&tables);
-  for (const rocksdb::LiveFileMetaData& table : tables)
-    paths.push_back(table.directory + "/" + table.relative_filename);
-  return paths;
-}
-
-}  // namespace
 
 bool IsFileGone(const std::string& path) { return access(path.c_str(), F_OK) != 0 && errno == ENOENT; }
 
-std::string FindLostFileOf(rocksdb::DB& db) {
-  for (const std::string& path : NeededFilesOf(db)) {
-    // Ask the database again, because it may just have removed the file itself.
-    if (IsFileGone(path) && std::ranges::count(NeededFilesOf(db), path) > 0) return path;
+std::optional<FileSighting> SightFile(const std::string& path) {
+  struct stat info{};
+  if (stat(path.c_str(), &info) != 0) return std::nullopt;
+  return FileSighting{info.st_ino, static_cast<uint64_t>(info.st_size)};
+}
+
+bool IsFileLostSince(const std::string& path, const FileSighting& before) {
+  const std::optional<FileSighting> now = SightFile(path);
+  return now.has_value() ? now->inode != before.inode || now->bytes < before.bytes : IsFileGone(path);
+}
+
+std::string LostFiles::Find() {
+  const std::lock_guard lock(mutex_);
+  // Look twice, because the database may just have removed the file itself.
+  const std::string suspect = FindSuspect();
+  return !suspect.empty() && suspect == FindSuspect() ? suspect : "";
+}
+
+std::string LostFiles::FindSuspect() {
+  std::string path = db_.GetName() + "/CURRENT";
+  if (IsFileGone(path)) return path;
+  if (const std::string name = ReadWholeFile(path).bytes; name.ends_with('\n')) {
+    path = db_.GetName() + "/" + name.substr(0, name.size() - 1);
+    const std::optional<FileSighting> now = SightFile(path);
+    if (path == manifest_ ? IsFileLostSince(path, seen_) : IsFileGone(path)) return path;
+    if (now.has_value()) {
+      manifest_ = path;
+      seen_ = *now;
+    }
+  }
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db_.GetLiveFilesMetaData(&tables);
+  for (const rocksdb::LiveFileMetaData& table : tables) {
+    path = table.directory + "/" + table.relative_filename;
+    if (IsFileGone(path)) return path;
   }
   return "";
 }

@@ -1,10 +1,13 @@
 // Finds files that another program has removed from an open database. The process can still use them, but
 // its next start cannot.
 //
-// Thread safety: free functions; they block.
+// Thread safety: safe. All calls block.
 #ifndef CAIRN_STORAGE_DISK_LOST_FILES_H_
 #define CAIRN_STORAGE_DISK_LOST_FILES_H_
 
+#include <cstdint>
+#include <mutex>
+#include <optional>
 #include <string>
 
 #include "rocksdb/db.h"
@@ -14,8 +17,30 @@ namespace cairn::storage {
 // False for any other error than a missing name, such as a lack of descriptors.
 bool IsFileGone(const std::string& path);
 
-// Returns the path of a missing table or list of tables, or nothing. WalEnv watches the write-ahead logs.
-std::string FindLostFileOf(rocksdb::DB& db);
+struct FileSighting {
+  uint64_t inode = 0;
+  uint64_t bytes = 0;
+};
+std::optional<FileSighting> SightFile(const std::string& path);
+// For a file that only grows: true if it is gone, shorter than `before`, or another file of the same name.
+bool IsFileLostSince(const std::string& path, const FileSighting& before);
+
+// Watches a database's tables and their list. WalEnv watches the write-ahead logs.
+class LostFiles {
+ public:
+  explicit LostFiles(rocksdb::DB& db) : db_(db) {}
+
+  // Returns the path of a lost file, or nothing.
+  std::string Find();
+
+ private:
+  std::string FindSuspect();
+
+  rocksdb::DB& db_;
+  std::mutex mutex_;
+  std::string manifest_;  // This field and the next are guarded by mutex_.
+  FileSighting seen_;
+};
 
 }  // namespace cairn::storage
 

@@ -7,7 +7,6 @@
 #include "common/check.h"
 #include "rocksdb/convenience.h"
 #include "storage/disk/log_record.h"
-#include "storage/disk/lost_files.h"
 
 namespace cairn::storage {
 
@@ -35,7 +34,7 @@ RocksDbLogStore::~RocksDbLogStore() {
 }
 
 std::string RocksDbLogStore::FindLostFile() {
-  std::string lost = FindLostFileOf(*db_);
+  std::string lost = lost_files_.Find();
   if (lost.empty() && !env_->FindLostWal(/*reads_files=*/true).empty()) {
     const std::lock_guard lock(mutex_);
     has_lost_wal_ = true;

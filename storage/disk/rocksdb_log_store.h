@@ -37,6 +37,7 @@
 #include "rocksdb/write_batch.h"
 #include "storage/disk/log_sizes.h"
 #include "storage/disk/log_tail.h"
+#include "storage/disk/lost_files.h"
 #include "storage/disk/wal_env.h"
 #include "storage/ports/log_store.h"
 
@@ -207,6 +208,7 @@ class RocksDbLogStore : public LogStore {
   const RocksDbLogStoreOptions options_;
   const std::unique_ptr<WalEnv> env_;
   const std::unique_ptr<rocksdb::DB> db_;
+  LostFiles lost_files_{*db_};
   const std::unique_ptr<rocksdb::ColumnFamilyHandle> meta_;
   const std::unique_ptr<rocksdb::ColumnFamilyHandle> log_;
 

@@ -7,7 +7,6 @@
 
 #include "storage/disk/log_meta.h"
 #include "storage/disk/log_record.h"
-#include "storage/disk/lost_files.h"
 #include "storage/disk/rocksdb_log_store.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/ports/coding.h"
@@ -77,7 +76,7 @@ void RocksDbLogStore::RunSyncs() {
 rocksdb::Status RocksDbLogStore::ReplaceLostWals() {
   for (std::string lost; !(lost = env_->FindLostWal(/*reads_files=*/false)).empty();) {
     // A flush into a folder that is gone would end the member, and with it the last copy of the data.
-    const bool can_flush = FindLostFileOf(*db_).empty();
+    const bool can_flush = lost_files_.Find().empty();
     rocksdb::Status status = can_flush ? LeaveWals() : rocksdb::Status::PathNotFound(lost);
     if (status.ok()) {
       env_->ForgetWal(lost);

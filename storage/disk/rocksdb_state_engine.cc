@@ -16,7 +16,6 @@
 #include "rocksdb/utilities/checkpoint.h"
 #include "rocksdb/write_batch.h"
 #include "storage/disk/gradual_delete.h"
-#include "storage/disk/lost_files.h"
 #include "storage/disk/read_ahead.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/steady_rate_limiter.h"
@@ -133,6 +132,7 @@ class RocksDbStateIterator : public StateIterator {
 rocksdb::ReadOptions ReadOptionsFor(ReadTier tier) {
   rocksdb::ReadOptions read;
   if (tier == ReadTier::kMemoryOnly) read.read_tier = rocksdb::kBlockCacheTier;
+  read.fill_cache = tier != ReadTier::kOnce;
   return read;
 }
 
@@ -474,6 +474,9 @@ rocksdb::Status RocksDbStateEngine::FlushAll() const {
   const std::lock_guard one_at_a_time(flushing_);
   rocksdb::Status status = watch_->error();
   if (!status.ok()) return status;
+  // A failed flush would end the member, which may hold the last readable copy of the data.
+  if (const std::string lost = is_watched_ ? lost_files_.Find() : ""; !lost.empty())
+    return rocksdb::Status::TryAgain(lost + " is missing or was replaced");
   const rocksdb::SequenceNumber last = db_->GetLatestSequenceNumber();
   status = db_->Flush(rocksdb::FlushOptions(), {default_family_, families_[0], families_[1], families_[2]});
   // RocksDB before 8.9 (its pull request 11991) only begins it once it has recovered from a full disk.
@@ -568,7 +571,10 @@ absl::Status RocksDbStateEngine::CopyTo(const std::string& directory) const {
   return FromRocksDb(status, "copying the state");
 }
 
-std::string RocksDbStateEngine::FindLostFile() const { return FindLostFileOf(*db_); }
+std::string RocksDbStateEngine::FindLostFile() const {
+  is_watched_ = true;
+  return lost_files_.Find();
+}
 
 absl::Status RocksDbStateEngine::VerifyChecksums() const {
   rocksdb::ReadOptions read;

@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "common/worker_pool.h"
 #include "rocksdb/db.h"
+#include "storage/disk/lost_files.h"
 #include "storage/ports/post.h"
 #include "storage/ports/state_engine.h"
 
@@ -85,7 +86,7 @@ class RocksDbStateEngine : public StateEngine {
   absl::Status CopyTo(const std::string& directory) const;
   // Nothing is called back any more. After it the engine may be destroyed on another thread.
   void Detach() { alive_.reset(); }
-  // As FindLostFileOf(). From any thread; blocks.
+  // As LostFiles::Find(). From the first call on, flushes are UNAVAILABLE while a file is lost.
   std::string FindLostFile() const;
   // Reads every block of every table. Blocks.
   absl::Status VerifyChecksums() const;
@@ -110,6 +111,8 @@ class RocksDbStateEngine : public StateEngine {
   std::shared_ptr<bool> alive_;  // what is posted may come after the end
   const std::shared_ptr<BackgroundWatch> watch_;
   const std::unique_ptr<rocksdb::DB> db_;
+  mutable LostFiles lost_files_{*db_};
+  mutable std::atomic<bool> is_watched_ = false;       // FindLostFile() has been called.
   rocksdb::ColumnFamilyHandle* const default_family_;  // destroyed by the destructor, like families_
   Families families_{};
   const size_t most_small_tables_;

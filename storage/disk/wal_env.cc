@@ -21,11 +21,20 @@ namespace cairn::storage {
 namespace {
 
 struct WatchedWal {
-  std::atomic<bool> has_records = false;
-  std::atomic<bool> was_emptied = false;
+  explicit WatchedWal(std::string name) : path(std::move(name)), first(SightFile(path)) {}
+
+  bool IsLost() {
+    if (first.has_value() && IsFileLostSince(path, {first->inode, bytes})) was_lost = true;
+    return was_lost;
+  }
+
+  const std::string path;
+  const std::optional<FileSighting> first;
+  std::atomic<uint64_t> bytes = 0;
+  std::atomic<bool> was_lost = false;
 };
 
-// Later writes go to their old offsets, so an emptied file may have its size again, but begins with zeros.
+// Finds a file that was emptied between a look at its size and the next write. It then begins with zeros.
 bool LacksFirstRecord(const std::string& path) {
   const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
   uint64_t header = 0;
@@ -39,8 +48,9 @@ class WalWithoutIdleSyncs final : public rocksdb::FSWritableFileOwnerWrapper {
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
+    watched_->IsLost();  // Look first, because the write gives a shortened file its size again.
     rocksdb::IOStatus status = target()->Append(data, options, debug);
-    if (status.ok() && !data.empty()) watched_->has_records = true;
+    if (status.ok()) watched_->bytes += data.size();
     needs_sync_ = true;
     return status;
   }
@@ -101,7 +111,7 @@ class WalEnv::Files final : public rocksdb::FileSystemWrapper {
   std::string FindLost() {
     const std::lock_guard lock(mutex_);
     for (const auto& [path, wal] : wals_) {
-      if (wal->was_emptied || IsFileGone(path)) return path;
+      if (wal->IsLost()) return path;
     }
     return "";
   }
@@ -112,7 +122,7 @@ class WalEnv::Files final : public rocksdb::FileSystemWrapper {
     const auto wals = wals_;
     lock.unlock();
     for (const auto& [path, wal] : wals) {
-      if (wal->has_records && LacksFirstRecord(path)) wal->was_emptied = true;
+      if (wal->bytes != 0 && LacksFirstRecord(path)) wal->was_lost = true;
     }
   }
 
@@ -125,7 +135,7 @@ class WalEnv::Files final : public rocksdb::FileSystemWrapper {
  private:
   std::shared_ptr<WatchedWal> Watch(const std::string& path) {
     const std::lock_guard lock(mutex_);
-    return wals_[path] = std::make_shared<WatchedWal>();
+    return wals_[path] = std::make_shared<WatchedWal>(path);
   }
 
   std::mutex mutex_;

@@ -33,8 +33,8 @@ class WalEnv final : public rocksdb::EnvWrapper {
   // Makes such threads return their error again, so that the database can close.
   void EndWaiting();
 
-  // Returns the path of a WAL that is gone, or nothing. `reads_files` also finds one that was emptied or
-  // replaced, and later calls then return that one too.
+  // Returns the path of a WAL that was removed, replaced or shortened, or nothing. `reads_files` also checks
+  // their first bytes.
   std::string FindLostWal(bool reads_files);
   // The database no longer needs this WAL.
   void ForgetWal(const std::string& path);

@@ -37,11 +37,12 @@ void ReadChunk(const StateEngine& engine, int64_t to, size_t deletion_bytes, Eve
       tail = nullptr;
     }
     const std::string_view key = KeyOfEventWire(record.wire);
-    if (record.is_delete && tail == nullptr && (deleted += MemoryOfDeletionEvent(key)) > deletion_bytes)
-      chunk->revisions.back().tail = tail = std::make_shared<StoredTail>(engine, position);
+    const bool counts = record.is_delete || IsOneOfManyRewrites(record.space, position);
+    if (counts && tail == nullptr && (deleted += MemoryOfDeletionEvent(key)) > deletion_bytes)
+      chunk->revisions.back().tail = tail = std::make_shared<StoredTail>(engine);
     bytes += record.wire.size() + sizeof(Event);
     if (tail != nullptr) {
-      tail->Note(record.space, key);
+      tail->Add(position, record.space, key);
     } else {
       chunk->revisions.back().events.push_back(StoredTail::EventOf(record));
     }
@@ -147,8 +148,9 @@ absl::StatusOr<Revision> StoreImpl::ScanEvents(Revision from, Revision to, absl:
   return std::max(from, to + 1);
 }
 
-std::shared_ptr<const std::string> StoreImpl::KeyValueAt(Space space, EventPosition position) {
-  const absl::StatusOr<SharedWire> wire = values_.FetchOne(position);
+std::shared_ptr<const std::string> StoreImpl::ReadKeyValue(Space space, EventPosition position,
+                                                           ReadTier tier) {
+  const absl::StatusOr<SharedWire> wire = values_.FetchOne(position, tier);
   if (!wire.ok() && !absl::IsNotFound(wire.status())) ReportDamage();
   EventView event;
   if (!wire.ok() || !ParseEventWire(**wire, &event) || event.is_delete) return nullptr;

@@ -21,7 +21,7 @@ Event MakeEvent(const KeyRecord& record, const KeyVersion& version, std::string 
 void AppliedTail::Add(const KeyRecord& record, std::string_view value) {
   if (!value.empty()) values_.push_back({records_.size(), std::string(value)});
   records_.push_back(&record);
-  Note(record.space, record.key());
+  Note(record.space);
 }
 
 Event AppliedTail::At(size_t number) const {
@@ -46,9 +46,33 @@ Event StoredTail::EventOf(const EventRecord& record) {
   return {record.is_delete, record.space, std::move(wire), key, record.previous};
 }
 
+void StoredTail::Add(EventPosition position, Space space, std::string_view key) {
+  constexpr int64_t kEventsInRun = 512;
+  Note(space);
+  if (runs_.empty() || position.sub - runs_.back().begin.sub >= kEventsInRun) runs_.push_back({position});
+  Run& run = runs_.back();
+  run.end = {position.main, position.sub + 1};
+  if (space != Space::kEtcd) return;
+  if (run.lowest.empty() || key < run.lowest) run.lowest = key;
+  if (key > run.highest) run.highest = key;
+}
+
 absl::Status StoredTail::Visit(Space space, absl::FunctionRef<void(const Event&)> visit) const {
+  return Read({runs_.front().begin, runs_.back().end}, space, visit);
+}
+
+absl::Status StoredTail::VisitWanted(IsWanted is_wanted, absl::FunctionRef<void(const Event&)> visit) const {
+  for (const Run& run : runs_) {
+    if (run.lowest.empty() || !is_wanted(run.lowest, run.highest)) continue;
+    if (absl::Status status = Read(run, Space::kEtcd, visit); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status StoredTail::Read(const Run& run, Space space,
+                              absl::FunctionRef<void(const Event&)> visit) const {
   const auto rows =
-      engine_.Scan(Family::kEvents, View(EncodeEventKey(first_)), View(EncodeEventKey({first_.main + 1, 0})));
+      engine_.Scan(Family::kEvents, View(EncodeEventKey(run.begin)), View(EncodeEventKey(run.end)));
   for (; rows->Valid(); rows->Next()) {
     EventPosition position;
     EventRecord record;

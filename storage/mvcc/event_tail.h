@@ -20,6 +20,11 @@ namespace cairn::storage {
 // An estimate, which StoreOptions::deletion_bytes bounds.
 inline size_t MemoryOfDeletionEvent(std::string_view key) { return 160 + key.size(); }
 
+// Such a put counts like a deletion, because the end of a session rewrites a record for each of its locks.
+inline bool IsOneOfManyRewrites(Space space, EventPosition position) {
+  return space == Space::kSystem && position.sub > 1000;
+}
+
 // `record` already has `version`, and `wire` describes it.
 Event MakeEvent(const KeyRecord& record, const KeyVersion& version, std::string wire);
 
@@ -51,14 +56,26 @@ class AppliedTail final : public EventTail {
 // A worker has just read its events, so they usually come from the page cache.
 class StoredTail final : public EventTail {
  public:
-  StoredTail(const StateEngine& engine, EventPosition first) : engine_(engine), first_(first) {}
+  explicit StoredTail(const StateEngine& engine) : engine_(engine) {}
 
   static Event EventOf(const EventRecord& record);
+  void Add(EventPosition position, Space space, std::string_view key);
   absl::Status Visit(Space space, absl::FunctionRef<void(const Event&)> visit) const override;
+  absl::Status VisitWanted(IsWanted is_wanted, absl::FunctionRef<void(const Event&)> visit) const override;
 
  private:
+  // Keys are deleted in their order, so a watch of a few keys needs only one run.
+  struct Run {
+    EventPosition begin;
+    EventPosition end = {};
+    std::string lowest = {};  // of etcd's keys; empty if it has none
+    std::string highest = {};
+  };
+
+  absl::Status Read(const Run& run, Space space, absl::FunctionRef<void(const Event&)> visit) const;
+
   const StateEngine& engine_;
-  const EventPosition first_;
+  std::deque<Run> runs_;
 };
 
 }  // namespace cairn::storage

@@ -71,19 +71,19 @@ class EventTail {
   virtual ~EventTail() = default;
   // Only a tail from Store::ScanEvents() reads the disk, and can fail.
   virtual absl::Status Visit(Space space, absl::FunctionRef<void(const Event&)> visit) const = 0;
-
-  bool has(Space space) const { return !highest_key(space).empty(); }
-  const std::string& lowest_key(Space space) const { return bounds_[static_cast<size_t>(space)].first; }
-  const std::string& highest_key(Space space) const { return bounds_[static_cast<size_t>(space)].second; }
-  // The store calls this for each event.
-  void Note(Space space, std::string_view key) {
-    auto& [lowest, highest] = bounds_[static_cast<size_t>(space)];
-    if (lowest.empty() || key < lowest) lowest = key;
-    if (key > highest) highest = key;
+  // Visits etcd's keys, but may skip a run of events if `is_wanted` refuses their lowest and highest key.
+  using IsWanted = absl::FunctionRef<bool(std::string_view lowest, std::string_view highest)>;
+  virtual absl::Status VisitWanted(IsWanted /*is_wanted*/,
+                                   absl::FunctionRef<void(const Event&)> visit) const {
+    return Visit(Space::kEtcd, visit);
   }
 
+  bool has(Space space) const { return has_[static_cast<size_t>(space)]; }
+  // The store calls this for each event.
+  void Note(Space space) { has_[static_cast<size_t>(space)] = true; }
+
  private:
-  std::array<std::pair<std::string, std::string>, 2> bounds_;
+  std::array<bool, 2> has_ = {};
 };
 
 // All changes of one revision, in order.
@@ -370,6 +370,10 @@ class Store : public StoreStatus, public StoreFacts {
   // compacted away, was a deletion or is of another space, or cannot be read. Served from memory when hot;
   // may read the disk otherwise.
   virtual std::shared_ptr<const std::string> KeyValueAt(Space space, EventPosition position) = 0;
+  // The same for one of very many values, which must not fill the caches.
+  virtual std::shared_ptr<const std::string> UncachedKeyValueAt(Space space, EventPosition position) {
+    return KeyValueAt(space, position);
+  }
 
   // Reads events as they stand in the engine, from `from` on, about `bytes` of them, past all caches of the
   // store, and verifies each; behind the last one all that is stored beside events, too. Off the loop; `done`

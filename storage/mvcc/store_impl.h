@@ -96,7 +96,12 @@ class StoreImpl : public Store {
   absl::StatusOr<Revision> ScanEvents(Revision from, Revision to, absl::Duration budget,
                                       std::function<bool(RevisionEvents&&)> visit,
                                       std::function<void()> wake) override;
-  std::shared_ptr<const std::string> KeyValueAt(Space space, EventPosition position) override;
+  std::shared_ptr<const std::string> KeyValueAt(Space space, EventPosition position) override {
+    return ReadKeyValue(space, position, ReadTier::kAll);
+  }
+  std::shared_ptr<const std::string> UncachedKeyValueAt(Space space, EventPosition position) override {
+    return ReadKeyValue(space, position, ReadTier::kOnce);
+  }
   void CheckEvents(EventPosition from, size_t bytes, absl::AnyInvocable<void(CheckedEvents)> done) override;
 
   std::vector<LeaseInfo> Leases() const override;
@@ -193,6 +198,9 @@ class StoreImpl : public Store {
   // What was attached to a lease that has ended.
   void ExpireRecords(std::span<const KeyRecord* const> records, WriteTxn* txn, Outcome* outcome);
 
+  // --- event_scan.cc
+  std::shared_ptr<const std::string> ReadKeyValue(Space space, EventPosition position, ReadTier tier);
+
   // --- auth_changes.cc
   ClientError ApplyAuth(const cairn::internal::AuthCommand& command, std::string* body, Outcome* outcome);
   void ExpireToken(int64_t lease, Outcome* outcome);
@@ -222,6 +230,7 @@ class StoreImpl : public Store {
   void RunDeleteRange(const etcdserverpb::DeleteRangeRequest& request, std::string* body, WriteTxn* txn);
   void PutKey(Space space, std::string_view key, std::string_view value, int64_t lease, WriteTxn* txn);
   void DeleteKey(const KeyRecord* record, WriteTxn* txn);
+  void CountTowardTail(const KeyRecord& record, const KeyVersion& version, WriteTxn* txn);
   void AddChange(const KeyRecord& record, const KeyVersion& version, std::string_view value, WriteTxn* txn);
   void FetchNow(std::span<Item> items);
 

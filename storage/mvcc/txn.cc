@@ -322,6 +322,7 @@ void StoreImpl::PutKey(Space space, std::string_view key, std::string_view value
     record = index.Apply(key, version);
   }
   leases_.Move(record, old_lease, lease);
+  if (IsOneOfManyRewrites(space, version.position())) CountTowardTail(*record, version, txn);
   AddChange(*record, version, value, txn);
   if (space != Space::kEtcd) return;
   ++txn->operations.puts;
@@ -335,16 +336,19 @@ void StoreImpl::DeleteKey(const KeyRecord* record, WriteTxn* txn) {
   tombstone.sub = txn->changes;
   state_.keys.of(record->space).Apply(record, tombstone);
   leases_.Move(record, old_lease, 0);
-  deletion_bytes_ += MemoryOfDeletionEvent(record->key());
-  if (deletion_bytes_ > state_.options.deletion_bytes && txn->tail == nullptr) {
-    txn->tail = std::make_shared<AppliedTail>(tombstone.position());
-    values_.AddPending(txn->tail);
-    tail_writer_.Add(txn->tail);
-  }
+  CountTowardTail(*record, tombstone, txn);
   AddChange(*record, tombstone, {}, txn);
   if (record->space != Space::kEtcd) return;
   ++txn->operations.deletes;
   ForgetMark(record->key(), txn);
+}
+
+void StoreImpl::CountTowardTail(const KeyRecord& record, const KeyVersion& version, WriteTxn* txn) {
+  deletion_bytes_ += MemoryOfDeletionEvent(record.key());
+  if (deletion_bytes_ <= state_.options.deletion_bytes || txn->tail != nullptr) return;
+  txn->tail = std::make_shared<AppliedTail>(version.position());
+  values_.AddPending(txn->tail);
+  tail_writer_.Add(txn->tail);
 }
 
 void StoreImpl::AddChange(const KeyRecord& record, const KeyVersion& version, std::string_view value,

@@ -56,7 +56,7 @@ absl::Status ValueFetcher::FetchFromEngine(std::span<Item> items, ReadTier tier)
     if (item.wire == nullptr) missing_.push_back(&item);
   }
   if (missing_.empty()) return absl::OkStatus();
-  const bool remember = missing_.size() <= kFewItems;
+  const bool remember = missing_.size() <= kFewItems && tier != ReadTier::kOnce;
   if (missing_.size() == 1) {
     const EventPosition position = missing_[0]->version.position();
     const EventKey key = EncodeEventKey(position);
@@ -92,7 +92,10 @@ absl::Status ValueFetcher::FetchFromEngine(std::span<Item> items, ReadTier tier)
 absl::Status ValueFetcher::FetchHot(std::span<Item> items) {
   return FetchFromEngine(items, ReadTier::kMemoryOnly);
 }
-absl::Status ValueFetcher::FetchAll(std::span<Item> items) { return FetchFromEngine(items, ReadTier::kAll); }
+absl::Status ValueFetcher::FetchAll(std::span<Item> items) {
+  // A large deletion must not fill the caches with what it removes.
+  return FetchFromEngine(items, pending_tails_.empty() ? ReadTier::kAll : ReadTier::kOnce);
+}
 
 std::shared_ptr<ValueFetcher::ColdRead> ValueFetcher::StartCold(std::span<const Item> items,
                                                                 std::function<void()> wake) {
@@ -135,11 +138,11 @@ absl::Status ValueFetcher::TakeCold(ColdRead& cold, std::span<Item> items) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<SharedWire> ValueFetcher::FetchOne(EventPosition position) {
+absl::StatusOr<SharedWire> ValueFetcher::FetchOne(EventPosition position, ReadTier tier) {
   Item item;
   item.version.mod = position.main.value();
   item.version.sub = static_cast<uint32_t>(position.sub);
-  if (absl::Status status = FetchAll({&item, 1}); !status.ok()) return status;
+  if (absl::Status status = FetchFromEngine({&item, 1}, tier); !status.ok()) return status;
   return item.wire;
 }
 

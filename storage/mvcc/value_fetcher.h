@@ -49,7 +49,7 @@ class ValueFetcher {
   absl::Status TakeCold(ColdRead& cold, std::span<Item> items);
 
   // One event, from memory or the disk. NOT_FOUND; DATA_LOSS and others: it cannot be read.
-  absl::StatusOr<SharedWire> FetchOne(EventPosition position);
+  absl::StatusOr<SharedWire> FetchOne(EventPosition position, ReadTier tier = ReadTier::kAll);
 
   // Keeps an event readable while the engine does not have it yet.
   void AddPending(EventPosition position, SharedWire wire);

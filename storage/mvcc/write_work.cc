@@ -10,8 +10,8 @@ namespace {
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 
-// The unit of work is a visited key. The text of ClientError::kWriteReadsTooMuch names this limit.
-constexpr uint64_t kMostReadingWork = 4'000'000;
+// The unit of work is a visited key. This much takes about half of the default election timeout.
+constexpr uint64_t kMostReadingWork = 8'000'000;
 constexpr uint64_t kBytesPerUnitOfWork = 32;
 constexpr uint64_t kKeyCost = 3;        // of returning a key without its value
 constexpr uint64_t kSortCost = 10;      // of sorting a key that is returned
@@ -34,10 +34,12 @@ uint64_t KeysInRangeOf(const Request& request, const KeyIndex& index) {
 
 uint64_t KeysReadBy(const etcdserverpb::RangeRequest& request, const KeyIndex& index) {
   const uint64_t keys = KeysInRangeOf(request, index);
-  const bool visits_all = request.revision() > 0 ||
-                          request.sort_order() != etcdserverpb::RangeRequest::NONE ||
-                          request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
-                          request.min_create_revision() != 0 || request.max_create_revision() != 0;
+  using Range = etcdserverpb::RangeRequest;
+  const bool sorts = request.sort_order() == Range::DESCEND ||
+                     (request.sort_order() != Range::NONE && request.sort_target() != Range::KEY);
+  const bool visits_all = request.revision() > 0 || sorts || request.min_mod_revision() != 0 ||
+                          request.max_mod_revision() != 0 || request.min_create_revision() != 0 ||
+                          request.max_create_revision() != 0;
   if (visits_all) return keys;
   if (request.count_only()) return 0;
   return request.limit() > 0 ? std::min(keys, static_cast<uint64_t>(request.limit())) : keys;

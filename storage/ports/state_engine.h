@@ -47,6 +47,7 @@ class StateIterator {
 enum class ReadTier : uint8_t {
   kMemoryOnly,  // memtables and block cache: never touches the disk
   kAll,
+  kOnce,  // as kAll, but no cache keeps what is read
 };
 
 class StateEngine {

@@ -18,6 +18,17 @@ struct FoundState {
   StateMeta meta;
 };
 
+std::optional<StateMeta> ReadMetaOf(const DataDir& directory, const std::string& name) {
+  RocksDbStateEngineOptions options;
+  options.path = directory.state_path(name) + "/db";
+  options.read_only = true;
+  options.post = kPostInline;
+  const auto engine = RocksDbStateEngine::Open(std::move(options));
+  if (!engine.ok()) return std::nullopt;
+  const absl::StatusOr<StateMeta> meta = ReadSnapshotMeta(**engine);
+  return meta.ok() ? std::optional(*meta) : std::nullopt;
+}
+
 // A crash during a catch-up leaves two states. Both hold only committed entries.
 std::optional<FoundState> FindNewestState(const DataDir& directory) {
   std::optional<FoundState> newest;
@@ -25,14 +36,8 @@ std::optional<FoundState> FindNewestState(const DataDir& directory) {
   for (const auto& entry : std::filesystem::directory_iterator(directory.path(), error)) {
     const std::string name = entry.path().filename();
     if (!name.starts_with("state.")) continue;
-    RocksDbStateEngineOptions options;
-    options.path = directory.state_path(name) + "/db";
-    options.read_only = true;
-    options.post = kPostInline;
-    const auto engine = RocksDbStateEngine::Open(std::move(options));
-    if (!engine.ok()) continue;
-    const absl::StatusOr<StateMeta> meta = ReadSnapshotMeta(**engine);
-    if (meta.ok() && (!newest.has_value() || meta->index > newest->meta.index)) newest = {name, *meta};
+    const std::optional<StateMeta> meta = ReadMetaOf(directory, name);
+    if (meta.has_value() && (!newest.has_value() || meta->index > newest->meta.index)) newest = {name, *meta};
   }
   return newest;
 }
@@ -55,6 +60,9 @@ absl::StatusOr<SurvivorLog> OpenSurvivorLog(const DataDir& directory, const std:
   absl::StatusOr<std::unique_ptr<RocksDbLogStore>> log = RocksDbLogStore::Open(options);
   if (log.ok()) {
     std::string state = (*log)->state_directory();
+    const std::optional<StateMeta> meta = ReadMetaOf(directory, state);
+    if (meta.has_value() && meta->index > (*log)->LastIndex())
+      return SurvivorLog{nullptr, std::move(state), "its log ends before its state"};
     return SurvivorLog{*std::move(log), std::move(state), ""};
   }
   if (!absl::IsDataLoss(log.status()) && !IsFileGone(path + "/CURRENT")) return log.status();

@@ -97,7 +97,7 @@ std::string AlarmOfOperatorStays(uint64_t seed) {
 }
 
 std::string TeamStopsNoOthers(uint64_t seed) {
-  RoomWorld world(seed, {.all_are_small = true, .has_hard_retention = true});
+  RoomWorld world(seed, {.has_hard_retention = true});
   AddCurrentData(world, 60);
   internal::Command command;
   internal::QuotaRecord& quota = *command.mutable_auth()->mutable_set_quota();

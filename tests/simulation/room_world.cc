@@ -112,6 +112,7 @@ void RoomWorld::Start(size_t member) {
   options.memory = {[this, member] { return UsedMemory(member); }, [limit] { return limit; }};
   peak_memory_[member] = 0;
   members_[member]->Start();
+  options.queries = &members_[member]->node().queries();
   guards_[member] = std::make_unique<server::Guard>(options, members_[member]->node(), disks_[member], log_);
   members_[member]->node().SetAdmission(guards_[member].get());
   guards_[member]->Start();

@@ -29,7 +29,10 @@ Guard::Guard(GuardOptions options, MemberKernel& kernel, std::shared_ptr<Volume>
       memory_(std::move(options.memory), kernel, alarm_, log),
       compactor_(options.auto_compaction, kernel, log),
       relief_(kernel, log),
-      integrity_(std::move(options.integrity), kernel, log) {}
+      integrity_(std::move(options.integrity), kernel, log) {
+  if (options.queries != nullptr)
+    voters_.emplace(kernel, *options.queries, [this] { return OwnMostHistory(1); });
+}
 
 void Guard::Start() {
   if (quota_.quota_bytes() > kSuggestedQuotaBytes) {
@@ -47,6 +50,7 @@ void Guard::Tick() {
   if (is_soft_) Relieve();
   alarm_.Reconcile();
   orphans_.Tick();
+  if (voters_.has_value()) voters_->Tick();
   disk_.Look();
   JudgeVolume();
   integrity_.Tick();
@@ -82,16 +86,30 @@ void Guard::Relieve() {
   relief_.Look({quota_.AsRoom(), votes ? disk : none, memory});
 }
 
-// Each quota stops when its history exceeds the room that is left, so any number of them leave some room.
-std::optional<storage::HistorySize> Guard::MostHistoryOfQuota(uint64_t cost) {
+// A quota may fill four fifths of the room that the others leave. So the one with the most history stops
+// first, and any number of them leave some room.
+VotersRoom::MostHistory Guard::OwnMostHistory(uint64_t cost) const {
   constexpr uint64_t kAny = std::numeric_limits<uint64_t>::max();
-  storage::HistorySize most = {quota_.LastRoom(cost).value_or(kAny), kAny};
+  storage::HistorySize most = {kAny, kAny};
+  if (const std::optional<uint64_t> left = quota_.LastRoom(cost)) most.disk = 4 * *left;
   if (disk_.SpareBytes().value_or(cost) < cost && alarm_.Counts(SpaceAlarm::Cause::kVolume))
-    most.disk = std::min(most.disk, disk_.AsRoom(0).free);
-  if (!memory_.admits_limited_users()) most.memory = memory_.AsRoom().free;
+    most.disk = std::min(most.disk, 4 * disk_.AsRoom(0).free);
+  if (!memory_.admits_limited_users()) {
+    most.memory = 4 * memory_.AsRoom().free;
+  } else if (!is_soft_ && memory_.has_warned()) {
+    // Stop very much history earlier, because the last room can fill before the other members hear of it.
+    most.memory = std::max(4 * memory_.AsRoom().free, memory_.limit_bytes() / 10);
+  }
   if (most.disk == kAny && most.memory == kAny) return std::nullopt;
+  return most;
+}
+
+std::optional<storage::HistorySize> Guard::MostHistoryOfQuota(uint64_t cost) {
+  VotersRoom::MostHistory most = OwnMostHistory(cost);
+  if (voters_.has_value()) most = voters_->Lowest(most);
+  if (!most.has_value()) return std::nullopt;
   // Without any room left, a quota with hardly any history is not to blame.
-  return storage::HistorySize{std::max(most.disk, cost), std::max(most.memory, cost)};
+  return storage::HistorySize{std::max(most->disk, cost), std::max(most->memory, cost)};
 }
 
 ClientError Guard::RefusalOfLimitedUser(uint64_t cost, uint64_t history_bytes) {

@@ -22,6 +22,7 @@
 #include "server/core/guard/quota.h"
 #include "server/core/guard/space_alarm.h"
 #include "server/core/guard/volume.h"
+#include "server/core/guard/voters_room.h"
 #include "server/core/kernel/admission.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/telemetry/log.h"
@@ -33,6 +34,7 @@ struct GuardOptions {
   AutoCompaction auto_compaction;
   IntegrityScanOptions integrity;
   MemoryMeter memory = {};
+  MemberQueries* queries = nullptr;  // Without it, the guard knows only its own room.
 };
 
 class Guard final : public Admission {
@@ -63,6 +65,7 @@ class Guard final : public Admission {
   // Once, when its size is known: warns of one that the quota may fill for good.
   void JudgeVolume();
   void Relieve();
+  VotersRoom::MostHistory OwnMostHistory(uint64_t cost) const;
 
   MemberKernel& kernel_;
   Logger& log_;
@@ -75,6 +78,7 @@ class Guard final : public Admission {
   AutoCompactor compactor_;
   HistoryRelief relief_;
   IntegrityScan integrity_;
+  std::optional<VotersRoom> voters_;
   bool frees_space_ = false;
   bool volume_judged_ = false;
   std::unique_ptr<Timer> timer_;

@@ -48,6 +48,7 @@ class MemoryGuard {
   bool HasMemoryFor(const storage::WriteWork& work);
   uint64_t SpareMemory() const;
 
+  bool has_warned() const { return has_warned_; }
   bool is_tight() const { return ceiling_ != kNoCeiling; }
   bool admits_limited_users() const { return admits_limited_users_; }
   Room AsRoom() const;

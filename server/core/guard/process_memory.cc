@@ -95,6 +95,9 @@ uint64_t ReadControlGroupLimit(const std::string& root) {
     if (parts.size() != 3 || (!parts[1].empty() && !ListsMemory(parts[1]))) continue;
     const bool is_version_2 = parts[1].empty();
     for (const GroupMount& mount : FindGroupMounts(root, is_version_2)) {
+      // A namespace hides the path from an inherited mount to its own group, so only the top can be read.
+      if (mount.group.starts_with("/..") && mount.group.ends_with("/.."))
+        lowest = LowerLimit(lowest, LowestLimitAbove(root + mount.folder, "", is_version_2));
       if (!(parts[2] + "/").starts_with(mount.group + "/")) continue;
       lowest = LowerLimit(
           lowest, LowestLimitAbove(root + mount.folder, parts[2].substr(mount.group.size()), is_version_2));

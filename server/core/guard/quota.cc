@@ -94,7 +94,7 @@ Room Quota::AsRoom() const {
 
 std::optional<uint64_t> Quota::LastRoom(uint64_t cost) const {
   const uint64_t end = is_soft_ ? AdvancedQuota() : quota_;
-  const uint64_t left = BytesAbove(end, used_or_applied_bytes() + cost);
+  const uint64_t left = BytesAbove(end, std::max(used_or_applied_bytes(), StoredBytes()) + cost);
   if (quota_ == 0 || left >= end / 10) return std::nullopt;
   return left;
 }

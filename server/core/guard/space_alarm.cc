@@ -19,6 +19,14 @@ bool SpaceAlarm::standing() const {
   });
 }
 
+// An alarm from before the level rose is raised again, so that the leader may lift it.
+bool SpaceAlarm::LacksAuthor() const {
+  return kernel_.store().level() >= storage::Level::kFairGuards &&
+         std::ranges::any_of(kernel_.Members(), [this](const MemberInfo& member) {
+           return member.id == kernel_.self() && member.space_alarm == internal::AlarmChange::UNKNOWN;
+         });
+}
+
 bool SpaceAlarm::Counts(Cause cause) const {
   return cause == Cause::kQuota || kernel_.role() == MemberRole::kObserver ||
          kernel_.store().configuration().IsVoter(kernel_.self());
@@ -41,7 +49,7 @@ void SpaceAlarm::Reconcile() {
   const bool unknown = std::find(causes_.begin(), causes_.end(), std::nullopt) != causes_.end();
   if (wanted) {
     ours_ = true;  // whoever raised it
-    if (!standing()) Propose(true);
+    if (!standing() || LacksAuthor()) Propose(true);
   } else if (ours_ && !unknown && applied_all) {
     Propose(false);
   }

@@ -39,6 +39,7 @@ class SpaceAlarm {
   void Reconcile();
 
  private:
+  bool LacksAuthor() const;
   void Propose(bool raise);
 
   MemberKernel& kernel_;

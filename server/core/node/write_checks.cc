@@ -53,7 +53,7 @@ ClientError WriteChecks::Refusal(Write& write) {
   if (!command.has_put() || command.put().ignore_value()) work = store().WorkOf(command);
   if (work.reads_too_much) return kWriteReadsTooMuch;
   if (!command.has_put() && admission() != nullptr && !admission()->HasMemoryFor(work))
-    return work.deleted_keys != 0 ? kDeletionTooLarge : kWriteReadsTooMuch;
+    return work.deleted_keys != 0 ? kDeletionTooLarge : kLacksMemoryForValues;
   if (const ClientError error = store().CheckAlarms(command, table); error != kOk) return error;
   cost = table != nullptr ? table->Cost() : SpaceCost(command) + work.rewritten_bytes;
   if (!store().auth().quotas().empty() && QuotaWithTooMuchHistory(write) != nullptr) return kQuotaExceeded;

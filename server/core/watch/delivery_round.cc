@@ -52,14 +52,15 @@ absl::Status DeliveryRound::MatchLarge(const storage::RevisionEvents& events, Wa
       if (large == nullptr)
         large = std::make_unique<LargeResponse>(events.revision, group->wishes.fragment, limits_);
       if (large->is_dropped()) continue;
-      if (group->wishes.prev_kv) FetchPrevKv(events.revision, held);
+      if (group->wishes.prev_kv) FetchPrevKv(events.revision, held, /*is_large=*/true);
       large->Add(*event.wire, group->wishes.prev_kv ? held.prev_kv.get() : nullptr, &left);
     }
   };
   for (const storage::Event& event : events.events) match(event);
-  absl::Status status;
-  if (wanted == Wanted::kSynced || MarkedGroupsOverlap(*events.tail))
-    status = events.tail->Visit(storage::Space::kEtcd, match);
+  const auto is_wanted = [&](std::string_view lowest, std::string_view highest) {
+    return wanted == Wanted::kSynced || MarkedGroupsOverlap(lowest, highest);
+  };
+  absl::Status status = events.tail->VisitWanted(is_wanted, match);
   for (size_t i = 0; i < used_; ++i) {
     if (!status.ok()) deliveries_[i].large = nullptr;
     if (deliveries_[i].large != nullptr) deliveries_[i].large->Finish();
@@ -67,23 +68,21 @@ absl::Status DeliveryRound::MatchLarge(const storage::RevisionEvents& events, Wa
   return status;
 }
 
-bool DeliveryRound::MarkedGroupsOverlap(const storage::EventTail& tail) const {
-  const std::string_view lowest = tail.lowest_key(storage::Space::kEtcd);
+bool DeliveryRound::MarkedGroupsOverlap(std::string_view lowest, std::string_view highest) const {
   for (size_t i = 0; i < used_; ++i) {
     const WatchRange range = deliveries_[i].group->range();
-    if (range.key <= tail.highest_key(storage::Space::kEtcd) &&
-        (range.key >= lowest || range.Contains(lowest)))
-      return true;
+    if (range.key <= highest && (range.key >= lowest || range.Contains(lowest))) return true;
   }
   return false;
 }
 
 // As a range at the revision before would find it: nothing once that is compacted.
-void DeliveryRound::FetchPrevKv(Revision revision, HeldEvent& event) {
+void DeliveryRound::FetchPrevKv(Revision revision, HeldEvent& event, bool is_large) {
   if (event.prev_kv_known) return;
   event.prev_kv_known = true;
   if (event.event.previous.main == Revision(0) || revision - 1 < position_.compact_revision) return;
-  event.prev_kv = position_.store->KeyValueAt(event.event.space, event.event.previous);
+  event.prev_kv = is_large ? position_.store->UncachedKeyValueAt(event.event.space, event.event.previous)
+                           : position_.store->KeyValueAt(event.event.space, event.event.previous);
 }
 
 GroupDelivery& DeliveryRound::DeliveryOf(WatchGroup& group) {

@@ -62,8 +62,8 @@ class DeliveryRound {
  private:
   GroupDelivery& DeliveryOf(WatchGroup& group);
   bool Send(Watcher& watcher, std::span<const ResponsePart> parts);
-  bool MarkedGroupsOverlap(const storage::EventTail& tail) const;
-  void FetchPrevKv(storage::Revision revision, HeldEvent& event);
+  bool MarkedGroupsOverlap(std::string_view lowest, std::string_view highest) const;
+  void FetchPrevKv(storage::Revision revision, HeldEvent& event, bool is_large = false);
 
   const WatchIndex& index_;
   const WatchPosition& position_;

@@ -9,9 +9,11 @@ namespace cairn::server {
 void LargeResponse::Add(std::string_view event, const std::string* prev_kv, int64_t* budget) {
   // A watch of a few keys, such as that of a lock, never pays for a large one.
   constexpr int64_t kAlwaysFits = 64 << 10;
+  // A stream queues no more than this, and its client would ask for the same fragments again and again.
+  constexpr int64_t kMostInFragments = 64 << 20;
   const size_t bytes = EventFieldBytes(event, prev_kv);
   const auto cost = static_cast<int64_t>(in_fragments_ ? bytes : 2 * bytes);  // Finish() joins the pieces.
-  if (cost > *budget && taken_ > kAlwaysFits) {
+  if ((cost > *budget && taken_ > kAlwaysFits) || (in_fragments_ && taken_ > kMostInFragments)) {
     *budget += taken_;
     parts_.clear();
     std::string().swap(piece_);

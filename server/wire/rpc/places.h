@@ -37,7 +37,7 @@ class Places {
   bool Claim(Connection& connection);
   void Remove(Connection& connection);
   // Closes the next HTTP/2 connection from the same address, if it comes within a second. The client then
-  // backs off, while probes and operators on its host still get through.
+  // backs off, and all later connections from its host get through.
   void FailNextConnectionOf(Connection& connection);
 
  private:

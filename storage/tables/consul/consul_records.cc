@@ -18,6 +18,7 @@ constexpr char kInstances = 'i';
 constexpr char kHeld = 'h';
 constexpr char kCreators = 'c';
 constexpr char kDelays = 'd';
+constexpr char kEnded = 'e';
 constexpr char kConsulSeparator = '\0';  // neither names of nodes nor ids of sessions hold one
 
 std::string KeyIn(char table, std::string_view rest) {
@@ -91,6 +92,7 @@ std::string ConsulHeldKey(std::string_view session, std::string_view key) {
 std::string ConsulCreatorKey(std::string_view session, std::string_view user) {
   return KeyIn(kCreators, session, user);
 }
+std::string ConsulEndedKey(std::string_view session) { return KeyIn(kEnded, session); }
 std::string ConsulDelayKey(std::string_view key) { return KeyIn(kDelays, key); }
 
 bool IsConsulSessionKey(std::string_view key) { return IsIn(kSessions, key); }

@@ -33,6 +33,9 @@ std::string ConsulHeldKey(std::string_view session, std::string_view key);
 std::string ConsulCreatorKey(std::string_view session, std::string_view user);
 // An empty record: the key may not be locked until the lease that it is attached to ends.
 std::string ConsulDelayKey(std::string_view key);
+// An empty record, from feature level kFairGuards on: the session has ended with very many locks. Until this
+// record's lease ends, its ConsulHeldKey() stay, and act as ConsulDelayKey().
+std::string ConsulEndedKey(std::string_view session);
 
 // Under which an instance that Consul's door registered keeps the id of its TTL check, in its metadata.
 inline constexpr char kConsulCheckId[] = "consul-check-id";

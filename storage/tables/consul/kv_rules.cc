@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "storage/tables/consul/consul_records.h"
 #include "storage/tables/consul/pending_keys.h"
+#include "storage/tables/consul/session_rules.h"
 
 namespace cairn::storage {
 
@@ -114,7 +115,7 @@ class TxnRun {
     if (holder != op.session() && !holder.empty()) {
       return Refuse(absl::StrCat("failed to lock key ", Quoted(op.key()), ", lock is already held"));
     }
-    if (holder.empty() && txn_->Get(Space::kSystem, ConsulDelayKey(op.key())).has_value()) {
+    if (holder.empty() && HasLockDelay(op.key(), txn_)) {
       return Refuse(absl::StrCat("failed to lock key ", Quoted(op.key()), " due to lock delay"));
     }
     KeyEntry entry = Changed(op, before);

@@ -26,6 +26,7 @@ using cairn::v1::InstanceState;
 
 constexpr uint64_t kSecondNs = 1'000'000'000;
 constexpr uint64_t kMaxLockDelayNs = 60 * kSecondNs;
+constexpr uint64_t kMostDelayRecords = 1000;  // of one session
 
 ConsulSession ParseSession(const TableValue& value) {
   ConsulSession session;
@@ -92,14 +93,29 @@ void Release(const std::string& key, TableTxn* txn) {
   txn->Put(Space::kSystem, ConsulMarkKey(key), mark.SerializeAsString(), 0);
 }
 
+// Adds no record for each key, because an expiry cannot be refused when the memory is short.
+void LetGoOfManyKeys(std::string_view id, const ConsulSession& session, int64_t delay, TableTxn* txn) {
+  const std::string prefix = ConsulHeldKey(id, "");
+  txn->Put(Space::kSystem, ConsulEndedKey(id), "", delay);
+  txn->ChangeEach(Space::kSystem, prefix, [&](const std::string& held) {
+    const std::string key = held.substr(prefix.size());
+    if (!session.delete_keys()) return Release(key, txn);
+    txn->Delete(Space::kSystem, ConsulMarkKey(key));  // first, or the key would take `held` along
+    txn->Delete(Space::kEtcd, key);
+  });
+}
+
 void LetGoOfKeys(std::string_view id, const ConsulSession& session, TableTxn* txn) {
   const std::string prefix = ConsulHeldKey(id, "");
-  if (txn->CountKeys(Space::kSystem, prefix) == 0) return;
+  const uint64_t keys = txn->CountKeys(Space::kSystem, prefix);
+  if (keys == 0) return;
   int64_t delay = 0;
   if (session.lock_delay_ns() > 0) {
     const uint64_t delay_ns = std::min(session.lock_delay_ns(), kMaxLockDelayNs);
     delay = txn->GrantLease(static_cast<int64_t>((delay_ns + kSecondNs - 1) / kSecondNs));
   }
+  if (delay != 0 && keys > kMostDelayRecords && txn->level() >= Level::kFairGuards)
+    return LetGoOfManyKeys(id, session, delay, txn);
   txn->ChangeEach(Space::kSystem, prefix, [&](const std::string& held) {
     const std::string key = held.substr(prefix.size());
     if (session.delete_keys()) {
@@ -145,7 +161,8 @@ ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& r
   ConsulResult result;
   ConsulSession session = request.session();
   const std::string key = ConsulSessionKey(request.id());
-  if (txn->Get(Space::kSystem, key).has_value()) {
+  if (txn->Get(Space::kSystem, key).has_value() ||
+      txn->Get(Space::kSystem, ConsulEndedKey(request.id())).has_value()) {
     result.add_errors()->set_what(absl::StrCat("session ", request.id(), " exists already: create another"));
     return result;
   }
@@ -180,6 +197,15 @@ int64_t GraceOfConsulSessionS(const TableValue& value) {
   return std::max<int64_t>(ConsulSessionLeaseS(ttl) - session.ttl_s(), 0);
 }
 
+bool HasLockDelay(std::string_view key, TableTxn* txn) {
+  bool found = txn->Get(Space::kSystem, ConsulDelayKey(key)).has_value();
+  txn->VisitKeys(Space::kSystem, ConsulEndedKey(""), [&](std::string_view ended) {
+    found = found || txn->Get(Space::kSystem, ConsulHeldKey(ConsulIdOf(ended), key)).has_value();
+    return !found;
+  });
+  return found;
+}
+
 void EndConsulSession(std::string_view id, TableTxn* txn) {
   const std::optional<TableValue> value = txn->Get(Space::kSystem, ConsulSessionKey(id));
   if (!value.has_value()) return;
@@ -208,7 +234,12 @@ void OnInstanceChanged(std::string_view instance_key, TableTxn* txn) {
 
 void ExpireConsulRecords(std::span<const std::string> keys, TableTxn* txn) {
   for (const std::string& key : keys) {
-    if (IsConsulDelayKey(key)) {
+    const bool is_of_many = key.starts_with(ConsulEndedKey(""));
+    if (is_of_many) {
+      txn->ChangeEach(Space::kSystem, ConsulHeldKey(ConsulIdOf(key), ""),
+                      [txn](const std::string& held) { txn->Delete(Space::kSystem, held); });
+    }
+    if (is_of_many || IsConsulDelayKey(key)) {
       txn->Delete(Space::kSystem, key);
       continue;
     }

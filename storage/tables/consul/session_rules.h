@@ -27,6 +27,9 @@ Holdings HoldingsOf(const cairn::internal::ConsulSession& session);
 cairn::internal::ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& request,
                                                   std::string_view creator, TableTxn* txn);
 
+// True if a session has ended with this lock, and its delay still lasts.
+bool HasLockDelay(std::string_view key, TableTxn* txn);
+
 // Does nothing where there is none.
 void EndConsulSession(std::string_view id, TableTxn* txn);
 

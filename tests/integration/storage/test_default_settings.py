@@ -92,7 +92,8 @@ def test_a_write_that_would_read_for_seconds_is_refused_without_an_effect(server
         prefix = {"key": b"shop/", "range_end": b"shop0"}
         oldest = {"request_range": {**prefix, "limit": 1, "sort_order": "ASCEND", "sort_target": "CREATE"}}
         put = {"request_put": {"key": b"written"}}
-        code, text = outcome(kv.Txn, success=[put, *[oldest] * 100])
+        code, text = outcome(kv.Txn, success=[put, *[oldest] * 128])
         assert (code, kv.Range(key=b"written").count) == ("INVALID_ARGUMENT", 0) and "a write may read" in text
-        assert len(kv.Txn(success=[oldest] * 50).responses) == 50
+        assert len(kv.Txn(success=[oldest] * 128).responses) == 128
+        assert len(kv.Txn(success=[put, *[oldest] * 64]).responses) == 65
         assert kv.Txn(success=[put, oldest]).responses[1].response_range.kvs[0].key == b"shop/0"

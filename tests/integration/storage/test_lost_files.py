@@ -29,27 +29,24 @@ def keys_after_a_crash(cluster):
     return [pair.key for pair in cluster.root.KV.Range(key=b"a", range_end=b"z").kvs]
 
 
-def delete_logs(folder):
-    for path in folder.rglob("*.log"):
-        path.unlink()
+def change_logs(folder, way):
+    for path in list(folder.rglob("*.log")):
+        content = path.read_bytes()
+        if way not in ("empty", "shorten"):
+            path.unlink()
+        if way != "delete":
+            path.write_bytes({"copy": content, "shorten": content[:20]}.get(way, b""))
 
 
-def test_a_write_right_after_a_clean_up_survives_a_crash(alone):
-    delete_logs(alone.data)
+@pytest.mark.parametrize("way", ["delete", "empty", "shorten", "rotate", "copy"])
+def test_a_write_right_after_a_clean_up_survives_a_crash(alone, way):
+    change_logs(alone.data, way)
     alone.root.KV.Put(key=b"late")
     assert keys_after_a_crash(alone) == [b"early", b"late"]
 
 
-@pytest.mark.parametrize("way", ["delete", "empty", "rotate"])
-def test_an_idle_member_saves_its_log_again_and_doctor_warns(alone, way):
-    for path in list(alone.data.rglob("*.log")):
-        if way == "delete":
-            path.unlink()
-        elif way == "empty":
-            os.truncate(path, 0)
-        else:
-            path.rename(f"{path}.1")
-            path.touch()
+def test_an_idle_member_saves_its_log_again_and_doctor_warns(alone):
+    change_logs(alone.data, "delete")
     alone.member.await_log("its data is saved again")
     assert re.search(r"WARNING +files: .*write-ahead log", alone.doctor())
     assert keys_after_a_crash(alone) == [b"early"]
@@ -70,6 +67,18 @@ def test_writes_wait_while_another_file_is_missing(alone):
     assert {b"early", b"late"} <= set(keys_after_a_crash(alone))
 
 
+def test_a_member_whose_directory_is_gone_keeps_its_data_readable(alone, cli):
+    aside = alone.data.rename(alone.directory / "aside")
+    alone.member.await_log("a data file is missing")
+    cairn = Cairn(cli, "--endpoints", alone.endpoints[0])
+    cairn("--timeout=2s", "snapshot", "save", alone.directory / "saved.db", code=None)
+    assert alone.root.KV.Range(key=b"early", serializable=True).count == 1
+    # The member would go on writing into the files that it has open.
+    shutil.copytree(aside, alone.data)
+    alone.member.await_log("a data file is missing or was replaced.*MANIFEST")
+    assert keys_after_a_crash(alone) == [b"early"]
+
+
 def test_the_files_that_a_member_removes_itself_are_no_loss(alone):
     first_files = set(alone.data.glob("raft/*.log"))
     for _ in range(4):
@@ -80,11 +89,14 @@ def test_the_files_that_a_member_removes_itself_are_no_loss(alone):
     assert "is missing" not in alone.member.log()
 
 
-@pytest.mark.parametrize("lose", [delete_logs, shutil.rmtree])
-def test_recover_saves_a_state_without_its_log(alone, cli, lose):
+@pytest.mark.parametrize("way", ["delete", "empty", "folder"])
+def test_recover_saves_a_state_without_its_log(alone, cli, way):
+    keys_after_a_crash(alone)  # The log now has a table, so it may open without its newest entries.
     alone.root.Maintenance.Defragment()  # This writes the state to its files.
     alone.member.terminate()
-    lose(alone.data / "raft")
+    if way == "folder":
+        shutil.rmtree(alone.data / "raft")
+    change_logs(alone.data, way)
     warning = r"The log of m0 is lost or damaged.* revision 2\. Later writes .*may be missing"
     assert re.search(warning, Cairn(cli)("recover", alone.data))
     new, url = alone.directory / "new", alone.member.flag("initial-advertise-peer-urls")

@@ -68,8 +68,8 @@ def test_a_member_opens_its_old_state_again_if_the_snapshot_cannot_be_loaded(ser
         member.start()
         assert cluster.caller(2).KV.Range(**ALL_KEYS, count_only=True, serializable=True).count > 0
         (state,) = pathlib.Path(member.flag("data-dir")).glob("state.*")
-        in_the_way = state.with_suffix(f".{int(state.suffix[1:]) + 1}")
-        (in_the_way / "db" / "full").mkdir(parents=True)
+        # The member cannot make the next state's directory behind this link.
+        state.with_suffix(f".{int(state.suffix[1:]) + 1}").symlink_to(cluster.directory / "missing" / "folder")
         for other in others:
             other.start()
         member.await_log("opens its own data again")

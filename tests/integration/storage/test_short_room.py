@@ -21,7 +21,7 @@ def test_the_alarm_of_a_dead_member_ends_and_doctor_warns_until_it_has_room(serv
         assert "database space exceeded" in outcome(kv.Put, key=b"k")[1]
         wait_until(lambda: outcome(kv.Put, key=b"k") == OK, PATIENCE_SECONDS, "a write", every=0.2)
         cairn = Cairn(cli, "--endpoints", cluster.endpoints[0])
-        assert "m2 was full when it went away" in cairn("doctor", code=None)
+        assert "was full when it went away" in cairn("doctor", code=None)
         small.set_flags(memory_limit_bytes=None)
         small.start()
         wait_until(lambda: "was full" not in cairn("doctor", code=None), PATIENCE_SECONDS, "the end of the warning")
@@ -52,8 +52,10 @@ def test_the_history_of_a_team_with_a_quota_stops_only_that_team(server, cli):
         def rewrite():
             return outcome(kv.Put, key=b"shop/state", value=os.urandom(400_000))
 
+        for _ in range(6):
+            kv.Put(key=b"bank/state", value=os.urandom(400_000))
         outcomes = [rewrite() for _ in range(60)]
-        assert outcomes[:30] == [OK] * 30
+        assert outcomes[:25] == [OK] * 25
         assert 'keys "shop/" has' in outcomes[-1][1] and "of history" in outcomes[-1][1]
         for key in (b"bank/key", b"bank/key", b"other"):
             last = kv.Put(key=key).header.revision

@@ -4,16 +4,19 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
+#include "storage/tables/consul/consul_records.h"
+#include "tests/unit/storage/mvcc/cluster_commands.h"
 #include "tests/unit/storage/mvcc/store_fixture.h"
 #include "tests/unit/storage/tables/command_text.h"
 #include "tests/unit/storage/tables/consul/consul_commands.h"
+#include "tests/unit/storage/tables/registry/registry_commands.h"
 
 namespace cairn::storage {
 namespace {
 
 class EventTailTest : public testing::TestWithParam<Form> {
  protected:
-  static constexpr int kTailKeys = 600;
+  static constexpr int kTailKeys = 1100;
 
   void OnBoth(const std::vector<internal::Command>& commands) {
     const Outcome expected = whole_.Propose(commands);
@@ -95,6 +98,52 @@ TEST_P(EventTailTest, ASessionEndsWithAllItsLocks) {
   }
   EXPECT_EQ(parts_.store().system_key_count(), 0U);
   ExpectEqualStores();
+}
+
+TEST_P(EventTailTest, ManyLocksShareOneRecordOfTheirDelay) {
+  internal::Command raise;
+  raise.mutable_raise_level()->set_level(NumberOf(Level::kFairGuards));
+  for (StoreHarness* harness : {&whole_, &parts_})
+    harness->ChangeConfiguration(VotersOf({1}), {FoundingCommand(77, {1}), raise});
+  OnBoth({Replicated(CreateSessionCommand("next"))});
+  const auto can_lock = [this](const std::string& key) {
+    OnBoth({Replicated(TxnOf({LockOp(key, "next", "v")}))});
+    const bool holds = parts_.store().FindSystem(ConsulHeldKey("next", key)).value().has_value();
+    OnBoth({DeleteCommand(key)});
+    return holds;
+  };
+  const uint64_t records = parts_.store().system_key_count();
+  for (const bool deletes : {false, true}) {
+    OnBoth({Replicated(CreateSessionCommand("s", {.lock_delay_s = 15, .delete_keys = deletes}))});
+    ForEachKey([&](const std::string& key) { return Replicated(TxnOf({LockOp(key, "s", "v")})); });
+    OnBoth({Replicated(EndSessionCommand("s"))});
+    EXPECT_TRUE(had_tail_);
+    EXPECT_EQ(VisibleKeys(), deletes ? 0 : kTailKeys);
+    EXPECT_FALSE(can_lock("k/7"));
+    EXPECT_FALSE(can_lock("k/7")) << "the delay survives a delete of its key";
+    EXPECT_TRUE(can_lock("other"));
+    const TableValue ended = parts_.store().FindSystem(ConsulEndedKey("s")).value().value_or(TableValue());
+    OnBoth({ExpireCommand(ended.lease)});
+    EXPECT_TRUE(can_lock("k/7"));
+  }
+  EXPECT_EQ(parts_.store().system_key_count(), records);
+  ExpectEqualStores();
+}
+
+TEST_P(EventTailTest, AReaderOfOneKeySkipsMostOfAStoredTail) {
+  ForEachKey([](const std::string& key) { return PutCommand(key, "v"); });
+  OnBoth({DeleteCommand("k/", "k0")});
+  const int64_t last = parts_.store().revision().value();
+  std::vector<std::string> keys;
+  const absl::Status status =
+      parts_.Events(last, last)
+          .at(0)
+          .tail->VisitWanted([](std::string_view lowest,
+                                std::string_view highest) { return lowest <= "k/700" && "k/700" <= highest; },
+                             [&keys](const Event& event) { keys.emplace_back(event.key); });
+  EXPECT_TRUE(status.ok());
+  EXPECT_EQ(std::ranges::count(keys, "k/700"), 1);
+  EXPECT_LT(keys.size(), size_t{kTailKeys / 2});
 }
 
 INSTANTIATE_TEST_SUITE_P(Forms, EventTailTest, testing::Values(Form::kMemory, Form::kRocksDb));

@@ -55,22 +55,23 @@ TEST_F(StoreSizesTest, HistoryCountsForItsUserUntilACompaction) {
 
 TEST_F(StoreSizesTest, OnlyAWriteThatReadsVeryMuchIsRefusedAndItsLogEntryKeepsItsResult) {
   PutKeys(10'000);
-  EXPECT_FALSE(ReadsTooMuch(20, ""));
-  EXPECT_TRUE(ReadsTooMuch(22, ""));
-  EXPECT_FALSE(ReadsTooMuch(22, "keys_only: true"));
+  EXPECT_FALSE(ReadsTooMuch(39, ""));
+  EXPECT_TRUE(ReadsTooMuch(41, ""));
+  EXPECT_FALSE(ReadsTooMuch(41, "keys_only: true"));
   EXPECT_FALSE(ReadsTooMuch(1000, "limit: 1"));
+  EXPECT_FALSE(ReadsTooMuch(1000, "limit: 1 sort_order: ASCEND"));
   EXPECT_FALSE(ReadsTooMuch(1000, "count_only: true"));
-  EXPECT_TRUE(ReadsTooMuch(222, "limit: 1 sort_order: ASCEND sort_target: CREATE"));
-  EXPECT_EQ(Do(TxnWithRanges(22, "")), ClientError::kOk);
+  EXPECT_TRUE(ReadsTooMuch(422, "limit: 1 sort_order: ASCEND sort_target: CREATE"));
+  EXPECT_EQ(Do(TxnWithRanges(41, "")), ClientError::kOk);
 }
 
 TEST_F(StoreSizesTest, TheBytesOfValuesCount) {
   const std::string value(1'000'000, 'v');
   for (int i = 0; i < 10; ++i) Do(absl::StrCat("put {key: 'k/", i, "' value: '", value, "'}"));
-  EXPECT_FALSE(ReadsTooMuch(14, ""));
-  EXPECT_TRUE(ReadsTooMuch(15, ""));
-  EXPECT_FALSE(ReadsTooMuch(15, "limit: 5"));
-  EXPECT_FALSE(ReadsTooMuch(15, "keys_only: true"));
+  EXPECT_FALSE(ReadsTooMuch(27, ""));
+  EXPECT_TRUE(ReadsTooMuch(28, ""));
+  EXPECT_FALSE(ReadsTooMuch(28, "limit: 5"));
+  EXPECT_FALSE(ReadsTooMuch(28, "keys_only: true"));
   const WriteWork work =
       store().WorkOf(CommandFromText("txn {success {request_put {key: 'k/1' ignore_value: true}} failure "
                                      "{request_delete_range {key: 'k' range_end: 'l'}}}"));

@@ -57,7 +57,7 @@ class FaultyEngine : public StateEngine {
 
  private:
   void NoteRead(ReadTier tier) const {
-    if (tier == ReadTier::kAll && !faults_->off_loop) ++faults_->blocking_reads;
+    if (tier != ReadTier::kMemoryOnly && !faults_->off_loop) ++faults_->blocking_reads;
   }
 
   const std::unique_ptr<StateEngine> engine_;

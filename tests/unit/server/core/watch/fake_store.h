@@ -82,7 +82,7 @@ class FakeStore : public storage::Store {
     storage::RevisionEvents made = Write(changes);
     const auto tail = std::make_shared<FakeTail>();
     tail->events.assign(made.events.begin() + 1, made.events.end());
-    for (const storage::Event& event : tail->events) tail->Note(event.space, event.key);
+    tail->Note(storage::Space::kEtcd);
     made.events.resize(1);
     made.tail = tail;
     return history_[revision_] = made;
