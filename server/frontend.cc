@@ -84,6 +84,18 @@ ClientSecrets ClientSecretsOf(const SecretKeys& keys) {
               }};
 }
 
+v1::Finding JudgeBlindMember(const std::string& name, raft::NodeId id, size_t checks) {
+  v1::Finding finding;
+  finding.set_severity(v1::Finding::WARNING);
+  finding.set_check("reach");
+  finding.set_member_id(id.value());
+  finding.set_text(absl::StrCat(name, " cannot reach instances that other members reach, so those run ",
+                                checks, " of its checks"));
+  finding.set_next_step(
+      "compare its routes, firewall rules and name servers with those of the other members");
+  return finding;
+}
+
 v1::Finding JudgeStray(const std::string& peer_url) {
   v1::Finding finding;
   finding.set_severity(v1::Finding::WARNING);
@@ -110,7 +122,8 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
       config_(member.kernel, member.queries, ConfigOptionsOf(member.secret_keys, registry_, member.log)),
       prober_(member.loop, check_targets_),
       health_checks_({.floor_percent = options.health_floor_percent,
-                      .floor_is_explicit = options.health_floor_is_explicit},
+                      .floor_is_explicit = options.health_floor_is_explicit,
+                      .max_expiry_delay = options.max_expiry_delay},
                      {member.kernel, registry_, member.random, check_targets_, prober_}),
       member_names_(
           member.loop, check_targets_,
@@ -162,6 +175,8 @@ void Frontend::Close(absl::Duration grace, absl::AnyInvocable<void()> done) {
 void Frontend::AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done) {
   for (const std::string& url : strays_()) *out->add_findings() = JudgeStray(url);
   if (const std::optional<v1::Finding> files = judge_files_()) *out->add_findings() = *files;
+  if (const size_t checks = health_checks_.stats().handed_over; checks > 0)
+    *out->add_findings() = JudgeBlindMember(context_.options.name, context_.kernel.self(), checks);
   const auto left = std::make_shared<size_t>(apis_.size() + 1);
   const std::function<void()> one_done = [left, done = std::move(done)] {
     if (--*left == 0) done();

@@ -129,7 +129,9 @@ void PrintRestored(Session& session, const PlanArguments& arguments, const std::
   }
   session.out() << "made " << arguments.data_dir << " for member " << arguments.name << " (" << member
                 << ") of the new cluster " << cluster << ": " << restored.keys << " keys at revision "
-                << restored.revision.value() << "\n\n";
+                << restored.revision.value() << "\n"
+                << "Consul's clients must register again if they registered after this data: most do that "
+                   "only when they start.\n\n";
   if (arguments.ToPlan()->members.size() > 1) {
     session.out() << "Make the directories of the other members in the same way, from " << source
                   << ", each with its --name, then start all of them with\n";

@@ -88,6 +88,11 @@ DnsSubject ParseNode(Labels before) {
 }
 
 DnsSubject ParseService(Labels before, DnsSubject subject) {
+  // As in Consul, all labels before the service are one tag, such as v1.0.1.
+  if (before.size() > 2 && std::ranges::none_of(before, IsUnderscored)) {
+    subject.tag = absl::StrJoin(before.first(before.size() - 1), ".");
+    before = before.last(1);
+  }
   switch (before.size()) {
     case 0:
       return Of(DnsSubject::Kind::kEmpty);

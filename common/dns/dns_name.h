@@ -1,7 +1,7 @@
 // What a name below the served domain means.
 //
 //   NAME.service.DOMAIN                     the instances of service NAME of namespace "default"
-//   TAG.NAME.service.DOMAIN                 those with the tag
+//   TAG.NAME.service.DOMAIN                 those with the tag, which may have dots
 //   _NAME._PROTO.service.DOMAIN             as RFC 2782 writes it: PROTO is tcp, udp, a port's protocol or
 //                                           name, or a tag
 //   LABEL._NAME._PROTO.service.DOMAIN       one instance, as DNS-SD names it

@@ -67,7 +67,9 @@ DnsResponder::DnsResponder(DnsResponderOptions options, DnsSource& source, uint6
       random_(seed),
       ttl_s_(static_cast<uint32_t>(absl::ToInt64Seconds(options_.ttl))) {}
 
-std::string_view DnsResponder::Respond(std::string_view message, DnsTransport transport) {
+std::string_view DnsResponder::Respond(std::string_view message, DnsTransport transport, bool may_wait) {
+  may_wait_ = may_wait;
+  has_host_ = lacks_host_ = false;
   const DnsQuery query = ParseDnsQuery(message);
   DnsAnswer answer;
   answer.authoritative = false;
@@ -104,12 +106,14 @@ std::string_view DnsResponder::Respond(std::string_view message, DnsTransport tr
 }
 
 std::string_view DnsResponder::RespondTruncated(std::string_view message) {
+  may_wait_ = false;
   const DnsQuery query = ParseDnsQuery(message);
   if (query.verdict != DnsQuery::Verdict::kQuery) return {};
   return Send(DnsCode::kNoError, RenderTruncated(query));
 }
 
 std::string_view DnsResponder::Send(DnsCode code, std::string wire) {
+  if (waits()) return {};
   ++stats_.queries;
   ++stats_.by_code[static_cast<size_t>(code)];
   out_ = std::move(wire);
@@ -167,6 +171,8 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
     entry.bytes += variant.wire.size() - before;
     stats_.kept_bytes += variant.wire.size() - before;
     while (stats_.kept_bytes > options_.kept_bytes && by_use_.size() > 1) Forget(std::prev(by_use_.end()));
+    if (has_host_) variant.uses = 0;  // Its addresses change without the service.
+    if (waits()) return {};
   }
   // What differs between two that ask the same: the id, whether recursion is desired, the name's spelling.
   ++stats_.queries;
@@ -274,7 +280,7 @@ void DnsResponder::AddSrvTargets(const std::vector<DnsEndpoint>& endpoints, DnsA
 }
 
 void DnsResponder::AddAddresses(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
-                                DnsAnswer* answer) const {
+                                DnsAnswer* answer) {
   const DnsEndpoint& best = BestOf(endpoints);
   bool any_ip = false;
   std::set<std::string> known;
@@ -287,7 +293,28 @@ void DnsResponder::AddAddresses(const DnsQuery& query, const std::vector<DnsEndp
   }
   if (any_ip || !IsAddressType(query.type)) return;
   // Only names: the first by weight is what this name stands for. There can be but one such record.
-  answer->answers.push_back({query.name, DnsType::kCname, ttl_s_, DnsNameData(best.host)});
+  const auto resolved = std::ranges::find_if(endpoints, [&](const DnsEndpoint& endpoint) {
+    const auto* addresses = IsAsGood(endpoint, best) ? AddressesOf(endpoint.host) : nullptr;
+    return addresses != nullptr && !addresses->empty();
+  });
+  AddAlias(query, resolved != endpoints.end() ? resolved->host : best.host, answer);
+}
+
+const std::vector<boost::asio::ip::address>* DnsResponder::AddressesOf(const DnsLabels& host) const {
+  return options_.addresses_of == nullptr ? nullptr : options_.addresses_of(absl::StrJoin(host, "."));
+}
+
+// A forwarder such as dnsmasq does not follow a CNAME, so the answer needs the host's addresses too.
+void DnsResponder::AddAlias(const DnsQuery& query, const DnsLabels& host, DnsAnswer* answer) {
+  answer->answers.push_back({query.name, DnsType::kCname, ttl_s_, DnsNameData(host)});
+  if (options_.addresses_of == nullptr || !IsAddressType(query.type)) return;
+  const auto* addresses = AddressesOf(host);
+  has_host_ = true;
+  lacks_host_ = addresses == nullptr;
+  if (lacks_host_) return;
+  for (const boost::asio::ip::address& address : *addresses) {
+    if (Fits(query.type, address)) answer->answers.push_back(AddressRecord(host, address));
+  }
 }
 
 DnsAnswer DnsResponder::NodeAnswer(const DnsQuery& query, const std::string& node) {
@@ -297,7 +324,7 @@ DnsAnswer DnsResponder::NodeAnswer(const DnsQuery& query, const std::string& nod
   if (!SetDnsAddress(*address, &endpoint)) return NoRecords(DnsCode::kNoError);
   DnsAnswer answer;
   if (!endpoint.ip) {
-    answer.answers.push_back({query.name, DnsType::kCname, ttl_s_, DnsNameData(endpoint.host)});
+    AddAlias(query, endpoint.host, &answer);
   } else if (Fits(query.type, *endpoint.ip)) {
     answer.answers.push_back(AddressRecord(query.name, *endpoint.ip));
   }

@@ -39,6 +39,9 @@ struct DnsResponderOptions {
   // Memory for answers that are kept, at most; an ordinary one takes a kilobyte or two with its variants.
   size_t kept_bytes = 32 << 20;
   bool lists_services = false;  // answers _services._dns-sd._udp
+  // Returns the addresses of a registered host name, or null while it looks them up. Unset: a CNAME stands
+  // alone.
+  std::function<const std::vector<boost::asio::ip::address>*(const std::string& host)> addresses_of = nullptr;
 };
 
 enum class DnsTransport { kUdp, kTcp };
@@ -56,7 +59,9 @@ class DnsResponder {
   DnsResponder(DnsResponderOptions options, DnsSource& source, uint64_t seed);
 
   // The answer to one message; empty: none is sent. Valid until the next call.
-  std::string_view Respond(std::string_view message, DnsTransport transport);
+  std::string_view Respond(std::string_view message, DnsTransport transport, bool may_wait = false);
+  // With `may_wait`: true if the last answer is empty because a host is being looked up. Ask again soon.
+  bool waits() const { return may_wait_ && lacks_host_; }
   // "Truncated", for a client over its limit. Likewise.
   std::string_view RespondTruncated(std::string_view message);
 
@@ -91,8 +96,9 @@ class DnsResponder {
   DnsRecord Soa() const;
   DnsRecord SrvRecord(const DnsQuery& query, const DnsEndpoint& endpoint) const;
   void AddSrvTargets(const std::vector<DnsEndpoint>& endpoints, DnsAnswer* answer) const;
-  void AddAddresses(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
-                    DnsAnswer* answer) const;
+  void AddAddresses(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints, DnsAnswer* answer);
+  const std::vector<boost::asio::ip::address>* AddressesOf(const DnsLabels& host) const;
+  void AddAlias(const DnsQuery& query, const DnsLabels& host, DnsAnswer* answer);
   DnsLabels InDomain(DnsLabels name) const;
   DnsLabels AddressName(const boost::asio::ip::address& address) const;
   DnsRecord AddressRecord(DnsLabels owner, const boost::asio::ip::address& address) const;
@@ -110,6 +116,9 @@ class DnsResponder {
   std::unordered_map<std::string, std::list<Kept>::iterator> kept_;
   std::string key_;  // reused
   std::string out_;
+  bool may_wait_ = false;  // This field and the next two describe the last query.
+  bool has_host_ = false;
+  bool lacks_host_ = false;
   DnsStats stats_;
 };
 

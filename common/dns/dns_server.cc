@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/asio/steady_timer.hpp>
 #include <cerrno>
 #include <chrono>
 #include <list>
@@ -32,6 +33,10 @@ constexpr size_t kRoundsInTurn = 4;
 // A query has a name of at most 255 bytes and little besides.
 constexpr size_t kMaxQueryBytes = 1500;
 constexpr int kReceiveBufferBytes = 1 << 20;
+// A query waits for the lookup of a host name. Its pauses double, and take about a second together.
+constexpr std::chrono::milliseconds kFirstHostPause{2};
+constexpr std::chrono::milliseconds kLastHostPause{512};
+constexpr size_t kMostWaitingQueries = 256;
 
 // Room for the address that a query was sent to.
 struct alignas(cmsghdr) AddressControl {
@@ -66,13 +71,27 @@ absl::Duration Now() { return absl::FromChrono(std::chrono::steady_clock::now().
 
 }  // namespace
 
-struct DnsServer::Core {
+struct DnsServer::Core : std::enable_shared_from_this<Core> {
   Core(boost::asio::io_context& loop, const DnsServerOptions& options, DnsResponder& responder)
       : loop(loop),
         options(options),
         responder(responder),
         limit(options.answers_per_second, options.max_networks),
         timers(std::make_shared<TimerQueue>(loop)) {}
+
+  bool MayWait() const { return waiting < kMostWaitingQueries; }
+  void RespondLater(std::string message, DnsTransport transport, std::function<void(std::string_view)> send,
+                    std::chrono::milliseconds pause = kFirstHostPause) {
+    ++waiting;
+    const auto timer = std::make_shared<boost::asio::steady_timer>(loop, pause);
+    timer->async_wait([self = shared_from_this(), timer, message = std::move(message), transport,
+                       send = std::move(send), pause](const ErrorCode&) {
+      --self->waiting;
+      if (self->stopped) return;
+      const std::string_view answer = self->responder.Respond(message, transport, pause < kLastHostPause);
+      self->responder.waits() ? self->RespondLater(message, transport, send, 2 * pause) : send(answer);
+    });
+  }
 
   boost::asio::io_context& loop;
   const DnsServerOptions options;
@@ -82,6 +101,7 @@ struct DnsServer::Core {
   std::vector<std::shared_ptr<UdpSocket>> sockets;
   std::list<std::shared_ptr<TcpConnection>> connections;  // quiet for longest first
   DnsServerStats stats;
+  size_t waiting = 0;
   bool stopped = false;
 };
 
@@ -161,7 +181,9 @@ class DnsServer::UdpSocket : public std::enable_shared_from_this<UdpSocket> {
     const std::string_view message(received_[i].data(), received_headers_[i].msg_len);
     switch (core_->limit.Judge(sources_[i].address(), now)) {
       case DnsRateLimit::Verdict::kAnswer: {
-        const std::string_view answer = core_->responder.Respond(message, DnsTransport::kUdp);
+        const std::string_view answer =
+            core_->responder.Respond(message, DnsTransport::kUdp, core_->MayWait());
+        if (core_->responder.waits()) AnswerLater(i, message);
         core_->limit.ChargeLastAnswer(answer.size());
         return answer;
       }
@@ -173,6 +195,23 @@ class DnsServer::UdpSocket : public std::enable_shared_from_this<UdpSocket> {
         break;
     }
     return {};
+  }
+
+  void AnswerLater(size_t i, std::string_view message) {
+    auto send = [self = shared_from_this(), source = sources_[i], control = controls_[i],
+                 query = received_headers_[i].msg_hdr](std::string_view answer) mutable {
+      std::string bytes(answer);
+      iovec part = {bytes.data(), bytes.size()};
+      msghdr reply = {};
+      reply.msg_name = source.data();
+      reply.msg_namelen = query.msg_namelen;
+      reply.msg_iov = &part;
+      reply.msg_iovlen = 1;
+      query.msg_control = control.bytes.data();
+      AnswerFromAddressAsked(query, &reply);
+      sendmsg(self->socket_.native_handle(), &reply, MSG_DONTWAIT);
+    };
+    core_->RespondLater(std::string(message), DnsTransport::kUdp, std::move(send));
   }
 
   // What the socket does not take is lost, as on the way. One that cannot be sent does not hold up the
@@ -248,7 +287,14 @@ class DnsServer::TcpConnection final : public std::enable_shared_from_this<TcpCo
   void Answer() {
     core_->connections.splice(core_->connections.end(), core_->connections, place_);
     ++core_->stats.tcp_queries;
-    const std::string_view answer = core_->responder.Respond(message_, DnsTransport::kTcp);
+    const std::string_view answer = core_->responder.Respond(message_, DnsTransport::kTcp, core_->MayWait());
+    if (!core_->responder.waits()) return Send(answer);
+    core_->RespondLater(message_, DnsTransport::kTcp, [self = shared_from_this()](std::string_view later) {
+      if (!self->closed_) self->Send(later);
+    });
+  }
+
+  void Send(std::string_view answer) {
     ErrorCode ignored;
     if (core_->options.on_query)
       core_->options.on_query(socket_.remote_endpoint(ignored).address(), answer.size());

@@ -128,8 +128,8 @@ constexpr Setting kSettings[] = {
      "below "
      "feature level 6. The leader's setting counts"},
     {"max-expiry-delay", kHealth, "DURATION", "1m",
-     "How long an instance may outlive its TTL after the loss of a member, or while most instances are "
-     "silent; 0: not at all. The leader's setting counts"},
+     "How long an instance may outlive its TTL after the loss of a member, or while its siblings are "
+     "silent too; 0: not at all. The leader's setting counts"},
     {"log-level", kLogging, "LEVEL", "info", "debug, info, warn or error"},
     {"log-format", kLogging, "FORMAT", "text", "text or json, one event a line"},
     {"log-outputs", kLogging, "OUTPUT", "stderr", "stderr or stdout"},

@@ -43,11 +43,11 @@ class AnswerBuilder {
     if (HasRoomForRange(bytes)) ranges_.Add(bytes);
   }
   // Store::WorkOf() counts only live keys, but a range at an earlier revision also visits the deleted ones.
-  // The first such range is free, and the others may together read the store once more.
+  // The first such range is free, and the others may together read as much as WorkOf() admits.
   bool TakeFreeRange() { return std::exchange(has_free_range_, false); }
   void CountReading(absl::Duration estimate, absl::Duration of_store) {
     reading_ += estimate;
-    if (ok() && reading_ > kLongestReading + of_store) error_ = ClientError::kTxnReadsTooLong;
+    if (ok() && reading_ > 2 * (kLongestReading + of_store)) error_ = ClientError::kTxnReadsTooLong;
   }
   bool Fetch(std::span<Item> items) {
     if (!values_.FetchAll(items).ok()) SetDamaged();

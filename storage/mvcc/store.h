@@ -394,6 +394,8 @@ class Store : public StoreStatus, public StoreFacts {
   virtual absl::Duration GraceOf(LeaseId id) = 0;
   // True if an instance's heartbeats renew the lease. It may read one value.
   virtual bool IsHeartbeatLease(LeaseId id) = 0;
+  // The key of a table's own lease. Empty if it has none, or several.
+  virtual std::string_view SoleKeyOfLease(LeaseId id) const = 0;
   // True if a session depends on the instance of such a lease. It reads only the index.
   virtual bool HasDependants(LeaseId id) const = 0;
 

@@ -111,6 +111,7 @@ class StoreImpl : public Store {
   absl::Duration EstimateExpiry(LeaseId id) const override;
   absl::Duration GraceOf(LeaseId id) override;
   bool IsHeartbeatLease(LeaseId id) override;
+  std::string_view SoleKeyOfLease(LeaseId id) const override;
   bool HasDependants(LeaseId id) const override;
   uint64_t KeysInRanges(const cairn::internal::Command& command) const override {
     return CountKeysInRanges(command, index_);

@@ -186,6 +186,8 @@ bool StoreImpl::IsHeartbeatLease(LeaseId id) {
   return rules != nullptr && rules->has_heartbeats != nullptr && rules->has_heartbeats(key, find);
 }
 
+std::string_view StoreImpl::SoleKeyOfLease(LeaseId id) const { return SoleKeyOf(leases_, id).key; }
+
 bool StoreImpl::HasDependants(LeaseId id) const {
   const auto [key, rules] = SoleKeyOf(leases_, id);
   if (rules == nullptr || rules->rewritten_by_expiry == nullptr) return false;

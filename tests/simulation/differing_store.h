@@ -147,6 +147,7 @@ class DifferingStore final : public storage::Store {
     return real_.KeysInRanges(command);
   }
   absl::Duration EstimateExpiry(storage::LeaseId id) const override { return real_.EstimateExpiry(id); }
+  std::string_view SoleKeyOfLease(storage::LeaseId id) const override { return real_.SoleKeyOfLease(id); }
   bool IsHeartbeatLease(storage::LeaseId id) override { return real_.IsHeartbeatLease(id); }
   bool HasDependants(storage::LeaseId id) const override { return real_.HasDependants(id); }
   absl::Duration GraceOf(storage::LeaseId id) override { return real_.GraceOf(id); }

@@ -5,8 +5,32 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/check.h"
 
 namespace cairn::sim {
+
+std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& scheduler, Network& network,
+                                                  Dice& dice) {
+  server::NodeOptions options;
+  options.cluster_id = 1;
+  options.found_cluster = true;
+  options.members.resize(count);
+  for (size_t i = 0; i < count; ++i) {
+    options.members[i].id = raft::NodeId(i + 1);
+    options.members[i].name = absl::StrCat("m", i + 1);
+    options.members[i].peer_urls = {Member::FirstUrlOf(options.members[i].id)};
+  }
+  std::vector<std::unique_ptr<Member>> members;
+  for (const server::MemberInfo& info : options.members) {
+    options.self = info.id;
+    options.name = info.name;
+    options.incarnation = 1000 + info.id.value();
+    members.push_back(
+        std::make_unique<Member>(scheduler, network, dice, options, DiskFaults(), /*clock_rate=*/1));
+    members.back()->on_fatal = [](const absl::Status& why) { CAIRN_CHECK(false) << why.ToString(); };
+  }
+  return members;
+}
 
 bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds) {
   constexpr size_t kExplainedMisses = 3;

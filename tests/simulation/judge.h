@@ -4,8 +4,12 @@
 #define CAIRN_TESTS_SIMULATION_JUDGE_H_
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
+#include <vector>
+
+#include "tests/simulation/member.h"
 
 namespace cairn::sim {
 
@@ -17,6 +21,12 @@ struct JudgeRow {
 
 // When a member gives up history, and when it refuses writes.
 std::span<const JudgeRow> RoomRows();
+// Which instances the registry lists.
+std::span<const JudgeRow> ListingRows();
+
+// Returns the members of a new cluster with default settings. They have not started.
+std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& scheduler, Network& network,
+                                                  Dice& dice);
 
 // Prints the misses of each row with their seeds. Returns true if there are none.
 bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "tests/simulation/judge.h"
 
 namespace cairn::sim {
 namespace {
@@ -50,24 +51,10 @@ RoomWorld::RoomWorld(uint64_t seed, const Wishes& wishes)
       scarce_(wishes.scarce.value_or(static_cast<Scarce>(seed % 3))),
       all_are_small_(wishes.all_are_small.value_or(dice_.Chance(0.5))),
       has_hard_retention_(wishes.has_hard_retention) {
-  server::NodeOptions options;
-  options.cluster_id = 1;
-  options.found_cluster = true;
-  options.members.resize(dice_.Chance(0.25) ? 5 : 3);
-  for (size_t i = 0; i < options.members.size(); ++i) {
-    options.members[i].id = raft::NodeId(i + 1);
-    options.members[i].name = absl::StrCat("m", i + 1);
-    options.members[i].peer_urls = {Member::FirstUrlOf(options.members[i].id)};
-  }
-  for (const server::MemberInfo& info : options.members) {
-    options.self = info.id;
-    options.name = info.name;
-    options.incarnation = 1000 + info.id.value();
-    const uint64_t disk = IsSmall(members_.size(), Scarce::kDisk) ? kRoom * DiskOfWrite() : kPlentyOfRoom;
-    members_.push_back(
-        std::make_unique<Member>(scheduler_, network_, dice_, options, DiskFaults(), /*clock_rate=*/1));
-    members_.back()->on_fatal = [](const absl::Status& why) { CAIRN_CHECK(false) << why.ToString(); };
-    disks_.push_back(std::make_shared<Disk>(*members_.back(), disk));
+  members_ = MakeFounders(dice_.Chance(0.25) ? 5 : 3, scheduler_, network_, dice_);
+  for (size_t member = 0; member < members_.size(); ++member) {
+    const uint64_t disk = IsSmall(member, Scarce::kDisk) ? kRoom * DiskOfWrite() : kPlentyOfRoom;
+    disks_.push_back(std::make_shared<Disk>(*members_[member], disk));
   }
   guards_.resize(members_.size());
   peak_memory_.resize(members_.size());

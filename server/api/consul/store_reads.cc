@@ -84,7 +84,9 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
   const std::shared_ptr<Read>& read() const { return read_; }
 
   bool IsAnsweredBy(const absl::StatusOr<ConsulFound>& found) const {
-    return reply_ && (!found.ok() || found->index > Revision(read_->query.index) || timed_out_);
+    return reply_ &&
+           (!found.ok() || found->IndexAfter(Revision(read_->query.index)) > Revision(read_->query.index) ||
+            timed_out_);
   }
   Caller caller() const { return reply_ ? reply_->caller() : Caller::Anonymous(); }
 
@@ -404,6 +406,7 @@ void StoreReads::Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done 
               "the answer has more than ", max_bytes, " bytes: ask with a longer prefix, or for ?keys")));
         }
         const bool exact = one && !found.rows.empty() && found.rows.front().space == asked;
+        found.compacted = compacted;
         if (!exact) found.index = std::max(found.index, compacted);
         if (asked == storage::Space::kEtcd && found.rows.empty()) found.any_key_index = any_key;
         done(std::move(found));
@@ -438,7 +441,7 @@ HttpResponse StoreReads::Render(const Read& read, const absl::StatusOr<ConsulFou
 
 HttpResponse StoreReads::Complete(const Read& read, HttpResponse rendered,
                                   const absl::StatusOr<ConsulFound>& found) const {
-  Revision index = found.ok() ? found->index : Revision(1);
+  Revision index = found.ok() ? found->IndexAfter(Revision(read.query.index)) : Revision(1);
   if (found.ok() && found->any_key_index) {
     index = std::max(index, *found->any_key_index);
     // A member that started later may have given a greater index, and an index must not go back.

@@ -69,6 +69,13 @@ struct ConsulRow {
 };
 
 struct ConsulFound {
+  // A client may have seen a version that a restore has undone. Its index then lies in compacted history, and
+  // above that of the key.
+  storage::Revision IndexAfter(storage::Revision seen) const {
+    return index < seen && seen <= compacted ? compacted : index;
+  }
+
+  storage::Revision compacted;
   std::vector<ConsulRow> rows;  // by scope, then key
   storage::Revision index;
   // Set if keys were asked for and there are none: the latest change of any key.

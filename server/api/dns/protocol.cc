@@ -4,6 +4,7 @@
 #include "common/dns/dns_name.h"
 #include "common/dns/dns_responder.h"
 #include "common/dns/dns_server.h"
+#include "server/api/dns/host_addresses.h"
 #include "server/api/dns/registry_source.h"
 #include "server/core/kernel/usage_table.h"
 
@@ -71,8 +72,9 @@ std::vector<boost::asio::ip::address> AddressesOfMembers(const Kernel& kernel) {
   return addresses;
 }
 
-DnsResponderOptions ResponderOptions(const Options& options, const Kernel& kernel) {
+DnsResponderOptions ResponderOptions(const Options& options, const Kernel& kernel, HostAddresses& hosts) {
   DnsResponderOptions responder;
+  responder.addresses_of = std::bind_front(&HostAddresses::Find, &hosts);
   responder.domain = *ParseDnsDomain(options.of_protocols.Text(kDnsDomain));
   responder.datacenter = options.datacenter;
   responder.ttl = options.of_protocols.Duration(kDnsTtl);
@@ -109,7 +111,8 @@ class DnsApi final : public Api {
   DnsApi(const ApiContext& context, Listeners& listeners)
       : usage_(context.usage),
         source_(context.registry),
-        responder_(ResponderOptions(context.options, context.kernel), source_, context.random.Next()),
+        hosts_(listeners.loop().io(), [&loop = listeners.loop()] { return loop.Now(); }),
+        responder_(ResponderOptions(context.options, context.kernel, hosts_), source_, context.random.Next()),
         server_(
             listeners.loop().io(),
             {.answers_per_second = static_cast<double>(context.options.of_protocols.Integer(kDnsRateLimit)),
@@ -136,6 +139,7 @@ class DnsApi final : public Api {
   boost::asio::ip::address last_source_;
   std::shared_ptr<Usage> last_usage_;
   RegistryDnsSource source_;
+  HostAddresses hosts_;
   DnsResponder responder_;
   DnsServer server_;
 };

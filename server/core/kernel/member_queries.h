@@ -40,6 +40,8 @@ enum class QueryKind : uint32_t {
   kConfigHasInstance =
       17,             // a cairn.v1.Rollout; "1" if a client of it has an instance of the guard's service
   kMostHistory = 18,  // nothing; while room is short, the two decimal numbers of a storage::HistorySize
+  kRunCheck = 19,     // an internal.RemoteRun; "1" if kCheckResult will follow
+  kCheckResult = 20,  // an internal.RemoteRun; nothing
 };
 
 class MemberQueries {

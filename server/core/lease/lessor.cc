@@ -17,6 +17,14 @@ constexpr absl::Duration kCountIntervalPerLease = absl::Microseconds(5);
 
 absl::Duration WholeSecondsUp(absl::Duration d) { return absl::Ceil(d, absl::Seconds(1)); }
 
+// A client that is always slow does not return with each heartbeat.
+void NoteHeartbeat(absl::Duration now, absl::Duration gap, absl::Duration ttl, SignsOfLife* life) {
+  life->seen_at = now;
+  if (gap >= ttl || (gap + gap > ttl && gap > std::max(ttl * 3 / 5, life->interval * 5 / 4)))
+    life->returned_at = now;
+  if (gap < ttl) life->interval = gap;
+}
+
 }  // namespace
 
 Lessor::Lessor(Loop& loop, const Options& options) : loop_(loop), options_(options) {
@@ -56,6 +64,7 @@ void Lessor::BecomeLeader(raft::Term term, std::span<const storage::LeaseInfo> l
   for (const storage::LeaseInfo& lease : leases) {
     Add(lease.id, lease.granted_ttl_s, lease.remaining_ttl_s);
     if (IsInternal(lease.id) && without_leader > absl::Seconds(lease.granted_ttl_s)) Renew(lease.id);
+    leases_[lease.id].life = {};  // A fresh TTL is no sign of life.
   }
   // Without delays in the log, a lease at its last checkpoint may have waited under many leaders already.
   const Point spares_after =
@@ -129,11 +138,24 @@ Lessor::Point Lessor::DelayedUntil(storage::LeaseId id, Lease& lease) {
   for (const Loss& loss : losses_) {
     if (lease.deadline > loss.spares_after) until = std::max(until, loss.at + fresh);
   }
-  if (until <= counted_) {
-    CountSilence();
-    until = silence_.OnDue(lease.granted_ttl_s, counted_).value_or(until);
-  }
-  return std::min(until, latest);
+  if (until > counted_) return std::min(until, latest);
+  if (judge_ != nullptr && judge_->IsDead(id)) return until;
+  CountSilence();
+  until = silence_.OnDue(lease.granted_ttl_s, counted_).value_or(until);
+  if (until > counted_) return std::min(until, latest);
+  return judge_ != nullptr && judge_->WaitsForSiblings(id) ? latest : until;
+}
+
+std::optional<HeartbeatClock::Times> Lessor::TimesOf(storage::LeaseId id) const {
+  const auto found = leases_.find(id);
+  if (found == leases_.end()) return std::nullopt;
+  return Times{found->second.life, absl::Seconds(found->second.granted_ttl_s), found->second.deadline};
+}
+
+void Lessor::Reconsider(storage::LeaseId id) {
+  const auto found = leases_.find(id);
+  if (found != leases_.end() && !found->second.expiring)
+    PlaceExpiry(id, found->second, found->second.deadline);
 }
 
 void Lessor::PlaceExpiry(storage::LeaseId id, Lease& lease, Point place) {
@@ -218,6 +240,7 @@ Lessor::Renewal Lessor::Renew(storage::LeaseId id) {
   Lease& lease = found->second;
   const Point now = Present();
   const absl::Duration ttl = absl::Seconds(lease.granted_ttl_s);
+  if (IsInternal(id)) NoteHeartbeat(now, now + ttl - lease.deadline, ttl, &lease.life);
   // Present() falls back when a gap turns out not to count; a promise once given does not.
   lease.deadline = std::max(lease.deadline, now + ttl);
   if (lease.expiry_place > lease.deadline) PlaceExpiry(id, lease, lease.deadline);
@@ -251,6 +274,7 @@ void Lessor::Add(storage::LeaseId id, int64_t granted_ttl_s, int64_t remaining_t
   const absl::Duration left = absl::Seconds(remaining_ttl_s != 0 ? remaining_ttl_s : granted_ttl_s);
   lease.granted_ttl_s = granted_ttl_s;
   lease.deadline = now + left;
+  lease.life = {.granted_at = now, .seen_at = now};
   lease.expiry_place = lease.deadline;
   lease.shorter_in_log = remaining_ttl_s != 0;
   if (remaining_ttl_s < 0) lease.is_heartbeat = true;

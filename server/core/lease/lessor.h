@@ -21,14 +21,16 @@
 // come back.
 //
 // A lease that an instance's heartbeats renew may expire late, by `longest_delay` at most. It waits after the
-// loss of a member, and while most instances are silent (mass_silence.h). Its deadline does not move, and its
-// checkpoints go on below zero. A series of new leaders therefore cannot keep a dead instance.
+// loss of a member. Unless the ExpiryJudge finds it dead, it also waits for its siblings, and while most
+// instances are silent (mass_silence.h). Its deadline does not move, and its checkpoints go on below zero. A
+// series of new leaders therefore cannot keep a dead instance.
 //
 // Thread safety: core loop only. Deterministic: same calls, same answers; Loop is used for Now() alone.
 // Survives a crash: nothing; a new leader starts from the store's leases.
 #ifndef CAIRN_SERVER_CORE_LEASE_LESSOR_H_
 #define CAIRN_SERVER_CORE_LEASE_LESSOR_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -43,6 +45,7 @@
 #include "absl/time/time.h"
 #include "raft/types.h"
 #include "server/core/lease/mass_silence.h"
+#include "server/loop/expiry_judge.h"
 #include "storage/mvcc/store.h"
 #include "storage/ports/types.h"
 
@@ -50,7 +53,7 @@ namespace cairn::server {
 
 class Loop;
 
-class Lessor {
+class Lessor final : public HeartbeatClock {
  public:
   struct Options {
     // Confirmations further apart than this leave the time between them uncounted.
@@ -139,7 +142,15 @@ class Lessor {
   Time TimeToLive(storage::LeaseId id) const;
 
   size_t lease_count() const { return leases_.size(); }
-  size_t awaited_instances() const { return silence_.awaited(); }
+  size_t awaited_instances() const {
+    return std::max(silence_.awaited(), judge_ == nullptr ? 0 : judge_->awaited());
+  }
+
+  // `judge` is borrowed, and may be null.
+  void SetJudge(ExpiryJudge* judge) { judge_ = judge; }
+  absl::Duration counted() const override { return counted_; }
+  std::optional<Times> TimesOf(storage::LeaseId id) const override;
+  void Reconsider(storage::LeaseId id) override;
 
  private:
   // A point on the counted time; the origin is BecomeLeader.
@@ -155,6 +166,7 @@ class Lessor {
     // look-up.
     Point expiry_place;
     Point checkpoint_place;
+    SignsOfLife life;
     std::optional<bool> is_heartbeat;  // empty until the lease is classified
     bool expiring = false;             // given out by TakeExpired
     bool had_grace = false;            // since the last renewal
@@ -183,6 +195,7 @@ class Lessor {
 
   Loop& loop_;
   const Options options_;
+  ExpiryJudge* judge_ = nullptr;
 
   bool leading_ = false;
   raft::Term term_;

@@ -26,6 +26,10 @@ class Leases : NodePart {
   // The calls share one barrier, so that they cannot fill the queue of reads.
   void AnswerAtLeader(std::vector<LeaseCall> calls, Answer answer);
   LeaseDesk& calls() { return calls_; }
+  HeartbeatClock* SetJudge(ExpiryJudge* judge) {
+    lessor_.SetJudge(judge);
+    return &lessor_;
+  }
 
   // Proposes the expiries and checkpoints that are due. Called at each tick.
   void Expire();

@@ -1,6 +1,7 @@
 # Health checks. cairn_health assigns checks to members, and cairn_prober opens the connections.
 cairn_library(cairn_health
-  SOURCES check_targets.cc health_plan.cc health_service.cc
+  SOURCES check_runs.cc check_targets.cc check_witnesses.cc health_plan.cc health_service.cc taken_addresses.cc
+          ttl_witnesses.cc unreachable_checks.cc
   LINK cairn_net cairn_registry)
 
 cairn_library(cairn_prober COLD

@@ -41,6 +41,7 @@ HealthService::HealthService(const HealthOptions& options, const Dependencies& d
   registry_.SetObserver(this);
   ReadPlan(kernel_.store());
   LearnMembers();
+  addresses_.OnRebuilt();
   ReconcileAll();
   tick_ = kernel_.loop().After(kTick, [this] { Tick(); });
 }
@@ -88,6 +89,8 @@ void HealthService::Tick() {
   tick_ = kernel_.loop().After(kTick, [this] { Tick(); });
   LearnMembers();
   KeepPlan();
+  addresses_.Tick();
+  check_witnesses_.Tick();
 }
 
 void HealthService::LearnMembers() {
@@ -141,11 +144,19 @@ void HealthService::ProposePlan(internal::HealthPlan plan) {
 
 void HealthService::OnInstancesChanged(const CatalogChanges& changes) {
   for (const auto& [service, instances] : changes) {
-    for (const InstanceChanged& change : instances) Reconcile(service, change.id, change.after.get());
+    for (const InstanceChanged& change : instances) {
+      Reconcile(service, change.id, change.after.get());
+      addresses_.OnChanged(change);
+      check_witnesses_.OnChanged(change);
+      ttl_witnesses_.OnChanged(change);
+    }
   }
 }
 
-void HealthService::OnInstancesRebuilt() { ReconcileAll(); }
+void HealthService::OnInstancesRebuilt() {
+  addresses_.OnRebuilt();
+  ReconcileAll();
+}
 
 void HealthService::ReconcileAll() {
   if (!registry_.ready()) return;
@@ -192,13 +203,9 @@ void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* wa
     // An instance that registers anew goes on failing from where it was.
     const bool goes_on = same != former.end() && same->second->fingerprint == fingerprint;
     running = goes_on ? same->second : std::make_shared<Running>();
-    auto target = std::make_shared<ProbeTarget>();
+    auto target = std::make_shared<ProbeTarget>(TargetOfCheck(instance, check));
     target->is_silent = goes_on && running->target->is_silent;
-    target->service = storage::InstancePrefix(watched->name_space, watched->service);
-    target->host = AddressOf(check, instance);
-    target->port = static_cast<uint16_t>(PortOf(check, instance));
-    target->check = check;
-    target->timeout = TimeoutOf(check);
+    if (!goes_on) running->passed_at = kernel_.loop().Now();
     running->target = std::move(target);
     running->fingerprint = fingerprint;
     const bool same_interval = running->interval == IntervalOf(check);
@@ -237,14 +244,17 @@ void HealthService::Run(const std::string& key, const std::shared_ptr<Running>& 
     target->may_redirect = may_redirect;
     running->target = std::move(target);
   }
-  prober_.Probe(running->target, lifetime_.Guard([this, key, weak = std::weak_ptr(running), now,
-                                                  late = now - running->due](ProbeResult result) {
-    --counted_.under_way;
-    counted_.lag.Add(late + result.waited);
-    counted_.took.Add(result.took);
-    // What belongs to another member by now, or is gone, is of no interest.
-    if (const auto current = weak.lock()) OnResult(key, current, now, std::move(result));
-  }));
+  if (running->helper) TryAgain(running);
+  runs_.Run(running->helper, running->helper ? watched_.at(key).Key() : internal::InstanceKey(),
+            running->target,
+            lifetime_.Guard([this, key, weak = std::weak_ptr(running), now,
+                             late = now - running->due](ProbeResult result) {
+              --counted_.under_way;
+              counted_.lag.Add(late + result.waited);
+              counted_.took.Add(result.took);
+              // What belongs to another member by now, or is gone, is of no interest.
+              if (const auto current = weak.lock()) OnResult(key, current, now, std::move(result));
+            }));
 }
 
 void HealthService::OnResult(const std::string& key, const std::shared_ptr<Running>& running,
@@ -257,7 +267,18 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
   const absl::Duration next =
       began + running->interval * (1 - kJitter) + Chance(running->interval * (2 * kJitter));
   Schedule(key, running, std::max(next - kernel_.loop().Now(), absl::ZeroDuration()));
-  if (!result.ran) return;
+  if (result.ran) return Decide(key, running, std::move(result));
+  running->helper = raft::NodeId();
+}
+
+void HealthService::Decide(const std::string& key, const std::shared_ptr<Running>& running,
+                           ProbeResult result) {
+  const absl::Duration now = kernel_.loop().Now();
+  if (storage::IsHealthy(result.state)) {
+    running->passed_at = now;
+  } else {
+    running->was_unreachable = result.unreachable();
+  }
   if (result.timed_out != running->target->is_silent) {
     auto target = std::make_shared<ProbeTarget>(*running->target);
     target->is_silent = result.timed_out;
@@ -277,7 +298,12 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
   running->decided = *decided;
   running->note = std::move(result.note);
   running->port_closed = result.port_closed && *decided == cairn::v1::INSTANCE_STATE_CRITICAL;
-  Report(watched->second, running);
+  if (!result.unreachable() || *decided != cairn::v1::INSTANCE_STATE_CRITICAL)
+    return Report(watched->second, running, TimeForReturns(watched->second, *running));
+  // Doubting every run would double the cost of dead instances. A blind member must still notice a recovery.
+  const bool is_change = RecordedResult(watched->second, check.id(), /*needs_port=*/false).state != *decided;
+  if (is_change || (now - was_blind_at_ < absl::Minutes(1) && now - running->doubted_at > absl::Minutes(1)))
+    Doubt(key, running, is_change);
 }
 
 HealthService::Recorded HealthService::RecordedResult(const Watched& watched, const std::string& check,
@@ -314,7 +340,17 @@ HealthService::Recorded HealthService::RecordedResult(const Watched& watched, co
   return {};
 }
 
-void HealthService::Report(const Watched& watched, const std::shared_ptr<Running>& running) {
+internal::InstanceKey HealthService::Watched::Key() const {
+  internal::InstanceKey key;
+  key.set_namespace_(name_space);
+  key.set_service(service);
+  key.set_id(id);
+  key.set_generation(generation);
+  return key;
+}
+
+void HealthService::Report(const Watched& watched, const std::shared_ptr<Running>& running,
+                           absl::Duration siblings_follow) {
   const std::string& check = running->target->check.id();
   if (running->proposing) return;
   // Only the last resort needs to know of a closed port, and older builds do not know the field.
@@ -323,12 +359,14 @@ void HealthService::Report(const Watched& watched, const std::shared_ptr<Running
   if (recorded.state == running->decided && (recorded.port_closed || !port_closed)) return;
   running->proposing = true;
   ++counted_.reports;
+  if (const CatalogInstance* instance = InstanceOf(watched);
+      instance != nullptr && !storage::IsHealthy(running->decided))
+    addresses_.NoteIfTaken(instance->shown, kernel_.loop().Now() - running->passed_at);
   internal::RegistryCommand command;
   internal::CheckResult* result = command.mutable_check_result();
-  result->mutable_key()->set_namespace_(watched.name_space);
-  result->mutable_key()->set_service(watched.service);
-  result->mutable_key()->set_id(watched.id);
-  result->mutable_key()->set_generation(watched.generation);
+  *result->mutable_key() = watched.Key();
+  result->set_siblings_follow_s(
+      static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(siblings_follow, absl::Seconds(1)))));
   result->set_check(check);
   result->set_state(running->decided);
   result->set_note(running->note);
@@ -348,7 +386,11 @@ HealthCheckStats HealthService::stats() const {
   stats.epoch = plan_.epoch();
   stats.members = static_cast<size_t>(plan_.member_ids_size());
   stats.instances = watched_.size();
-  for (const auto& [key, watched] : watched_) stats.checks += watched.checks.size();
+  for (const auto& [key, watched] : watched_) {
+    stats.checks += watched.checks.size();
+    for (const auto& [id, running] : watched.checks)
+      stats.handed_over += running->helper && running->is_blind && running->streak.failures() == 0 ? 1 : 0;
+  }
   return stats;
 }
 
@@ -359,6 +401,9 @@ void HealthService::AddMetrics(MetricFamilies* out) const {
   out->Gauge("cairn_health_members", "Members that take part in running checks.", now.members);
   out->Gauge("cairn_health_instances", "Instances whose checks this member runs.", now.instances);
   out->Gauge("cairn_health_checks", "Checks that this member runs.", now.checks);
+  out->Gauge("cairn_health_checks_handed_over",
+             "Checks that another member runs, because this one cannot reach their instances.",
+             now.handed_over);
   out->Gauge("cairn_health_checks_under_way", "Runs of checks that have begun or wait for their turn.",
              now.under_way);
   const std::string runs = "cairn_health_check_runs_total";

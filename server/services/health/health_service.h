@@ -25,9 +25,11 @@
 #include "server/core/kernel/system_listener.h"
 #include "server/loop/ports.h"
 #include "server/services/health/check_targets.h"
+#include "server/services/health/check_witnesses.h"
 #include "server/services/health/health_plan.h"
 #include "server/services/health/prober.h"
 #include "server/services/health/streak.h"
+#include "server/services/health/ttl_witnesses.h"
 #include "server/services/registry/registry_service.h"
 #include "server/telemetry/families.h"
 #include "server/telemetry/histogram.h"
@@ -38,6 +40,7 @@ struct HealthOptions {
   uint32_t floor_percent = 50;
   // From feature level 6 on, the last resort replaces `floor_percent`, unless the operator has set that.
   bool floor_is_explicit = false;
+  absl::Duration max_expiry_delay = absl::Minutes(1);
 };
 
 struct HealthCheckStats {
@@ -45,6 +48,7 @@ struct HealthCheckStats {
   size_t members = 0;    // that take part
   size_t instances = 0;  // whose checks this member runs
   size_t checks = 0;
+  size_t handed_over = 0;  // checks whose instance only another member reaches
   size_t under_way = 0;
   uint64_t passing = 0;  // runs, by outcome
   uint64_t warning = 0;
@@ -92,6 +96,15 @@ class HealthService final : private RegistryService::Observer, private SystemLis
     bool under_way = false;
     bool proposing = false;
     std::unique_ptr<Timer> timer;
+
+    absl::Duration passed_at;  // the last time, or when this member began
+    absl::Duration doubted_at = -absl::InfiniteDuration();
+    raft::NodeId helper;           // It runs the check, because this member cannot reach the instance.
+    bool is_blind = false;         // This member has failed again since the helper took over.
+    bool tries_again = false;      // Such a run is under way.
+    bool is_doubted = false;       // A failure awaits its confirmation.
+    bool was_unreachable = false;  // in the last failed run
+    std::unique_ptr<Timer> last_chance;
   };
   struct Watched {
     std::string name_space;
@@ -99,6 +112,8 @@ class HealthService final : private RegistryService::Observer, private SystemLis
     std::string id;
     int64_t generation = 0;
     std::map<std::string, std::shared_ptr<Running>> checks;  // by id
+
+    internal::InstanceKey Key() const;
   };
 
   // --- RegistryService::Observer ---
@@ -128,7 +143,10 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   void Run(const std::string& key, const std::shared_ptr<Running>& running);
   void OnResult(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration began,
                 ProbeResult result);
-  void Report(const Watched& watched, const std::shared_ptr<Running>& running);
+  void Decide(const std::string& key, const std::shared_ptr<Running>& running, ProbeResult result);
+  // `siblings_follow` is as in cairn.internal.CheckResult.
+  void Report(const Watched& watched, const std::shared_ptr<Running>& running,
+              absl::Duration siblings_follow);
   // A check's latest result in the store, whether it is shown or not.
   struct Recorded {
     cairn::v1::InstanceState state = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
@@ -137,6 +155,20 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   // `port_closed` costs another read of the store, so it is filled in only with `needs_port`.
   Recorded RecordedResult(const Watched& watched, const std::string& check, bool needs_port);
   absl::Duration Chance(absl::Duration below);
+
+  // --- Instances that this member cannot reach (unreachable_checks.cc) ---
+  bool MayHold() const;
+  const CatalogInstance* InstanceOf(const Watched& watched) const;
+  // Asks a second member, and with `is_change` looks for witnesses. It then reports the failure, if that
+  // stands.
+  void Doubt(const std::string& key, const std::shared_ptr<Running>& running, bool is_change);
+  // If a member does not answer, it asks the next one.
+  void AskSecond(const std::string& key, const std::shared_ptr<Running>& running, size_t skipped,
+                 std::function<void()> done);
+  void ReportDoubted(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration hold);
+  void TryAgain(const std::shared_ptr<Running>& running);
+  // Returns the time that the siblings of a held instance need to return too, or 0.
+  absl::Duration TimeForReturns(const Watched& watched, const Running& running) const;
 
   const HealthOptions options_;
   MemberKernel& kernel_;
@@ -151,6 +183,12 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   bool proposing_plan_ = false;
   std::unique_ptr<Timer> tick_;
   std::map<std::string, Watched> watched_;  // by key of the record
+  CheckRuns runs_{kernel_, registry_, prober_};
+  TakenAddresses addresses_{kernel_, registry_};
+  CheckWitnesses check_witnesses_{kernel_.loop(), registry_.catalog(), runs_, options_.max_expiry_delay};
+  TtlWitnesses ttl_witnesses_{kernel_, registry_, addresses_, options_.max_expiry_delay,
+                              [this] { return MayHold(); }};
+  absl::Duration was_blind_at_ = -absl::InfiniteDuration();
   HealthCheckStats counted_;
   Lifetime lifetime_;
 };

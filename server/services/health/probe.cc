@@ -135,6 +135,7 @@ awaitable<ProbeResult> AskTls(const ProbeContext& context, beast::tcp_stream str
 
 // Where the name leads, as far as checks may go there.
 struct Resolved {
+  bool is_unknown = false;  // The lookup has failed.
   std::vector<tcp::endpoint> endpoints;
   std::string problem;
   bool asked = true;  // false: the time was over before the name's turn came
@@ -167,6 +168,7 @@ awaitable<Resolved> LookUp(const ProbeContext& context, const ProbeTarget& targe
   Resolved resolved;
   resolved.asked = lookup->begun;
   if (question->failed) {
+    resolved.is_unknown = true;
     resolved.problem = BadFor(absl::StrCat("resolving ", hop.url.host), question->failed, target).note;
   }
   for (const auto& each : question->found) resolved.endpoints.push_back(each.endpoint());
@@ -200,7 +202,11 @@ awaitable<ProbeResult> RunHop(const ProbeContext& context, const ProbeTarget& ta
     nothing.ran = false;
     co_return nothing;
   }
-  if (resolved.endpoints.empty()) co_return Bad(resolved.problem);
+  if (resolved.endpoints.empty()) {
+    ProbeResult result = Bad(resolved.problem);
+    result.no_route = resolved.is_unknown;
+    co_return result;
+  }
   beast::tcp_stream stream(executor);
   // For all that follows: each operation looks at the same moment.
   stream.expires_at(hop.deadline);
@@ -208,6 +214,7 @@ awaitable<ProbeResult> RunHop(const ProbeContext& context, const ProbeTarget& ta
   if (not_connected) {
     ProbeResult result = BadFor("connecting", not_connected, target);
     result.port_closed = not_connected == asio::error::connection_refused;
+    result.no_route = !result.port_closed;
     co_return result;
   }
   if (hop.url.tls) co_return co_await AskTls(context, std::move(stream), target, hop);

@@ -29,9 +29,13 @@ struct ProbeResult {
   std::string note;                                                     // what was answered, in one line
   bool timed_out = false;                                               // there was no answer in time
   bool port_closed = false;                                             // the target refused the connection
+  bool no_route = false;  // the name or the connection failed otherwise
   bool ran = true;        // false: this member could not ask, which says nothing of the instance
   absl::Duration waited;  // until it began, because too many others were under way
   absl::Duration took;    // from then on
+
+  // The fault may lie between this member and the instance.
+  bool unreachable() const { return state == cairn::v1::INSTANCE_STATE_CRITICAL && (timed_out || no_route); }
 };
 
 class Prober {

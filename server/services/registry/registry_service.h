@@ -92,6 +92,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
 
   // Every command on an instance goes through the pacer.
   CommandPacer& pacer() { return pacer_; }
+  MemberQueries& queries() { return queries_; }
 
   // --- Registry ---
   bool ready() const override { return feed_.ready(); }

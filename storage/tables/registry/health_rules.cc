@@ -87,6 +87,11 @@ ClientError ApplyCheckResult(const CheckResult& result, TableTxn* txn) {
 
   CheckRecord* check = FindCheck(change.record().mutable_checks(), result.check());
   if (check == nullptr || check->ttl_s() != 0) return ClientError::kInstanceNotFound;
+  if (result.siblings_follow_s() != 0 && check->state() != result.state()) {
+    using Count = cairn::internal::ServiceCount;
+    ServiceFloor(change.key(), txn)
+        .Expect(IsHealthy(result.state()) ? Count::RETURNS : Count::FAILURES, result.siblings_follow_s());
+  }
   if (CountsFlaps(change, txn)) {
     ShowOrHoldResult(result, check, &change, txn);
     return ClientError::kOk;

@@ -185,6 +185,15 @@ ClientError Report(const cairn::internal::InstanceReport& command, TableTxn* txn
   return ClientError::kOk;
 }
 
+ClientError EndLastResort(const InstanceKey& key, TableTxn* txn) {
+  InstanceChange change(RecordKey(key), txn);
+  const ClientError error = change.Check(key.generation());
+  if (error != ClientError::kOk || !FindFailure(change.key(), txn).has_value()) return error;
+  ForgetFailure(change.key(), txn);
+  if (change.record().held() != cairn::v1::INSTANCE_STATE_UNSPECIFIED) change.Put();
+  return ClientError::kOk;
+}
+
 // Whether an instance whose time is over stays for the moment, and for how long more: if those that fell
 // first went, the rest would be too few for the floor, and would be shown as failed.
 uint32_t PutOff(const std::string& instance_key, uint32_t remove_after_s, uint32_t put_off_s, TableTxn* txn) {
@@ -232,6 +241,10 @@ const InstanceKey* InstanceNamedBy(const RegistryCommand& command) {
       return &command.report().key();
     case RegistryCommand::kCheckResult:
       return &command.check_result().key();
+    case RegistryCommand::kExpectFailures:
+      return &command.expect_failures().key();
+    case RegistryCommand::kAddressTaken:
+      return &command.address_taken();
     case RegistryCommand::kHealthPlan:
     case RegistryCommand::CHANGE_NOT_SET:
       break;
@@ -263,6 +276,12 @@ ClientError ApplyRegistryCommand(const RegistryCommand& command, TableTxn* txn, 
       return Report(command.report(), txn, result);
     case RegistryCommand::kCheckResult:
       return ApplyCheckResult(command.check_result(), txn);
+    case RegistryCommand::kExpectFailures:
+      ServiceFloor(RecordKey(*key), txn)
+          .Expect(internal::ServiceCount::FAILURES, command.expect_failures().seconds());
+      break;
+    case RegistryCommand::kAddressTaken:
+      return EndLastResort(*key, txn);
     case RegistryCommand::kHealthPlan:
     case RegistryCommand::CHANGE_NOT_SET:
       break;
@@ -337,6 +356,8 @@ void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit) {
     case internal::RegistryCommand::kReport:
       return writes(command.report().key());
     case internal::RegistryCommand::kCheckResult:
+    case internal::RegistryCommand::kExpectFailures:
+    case internal::RegistryCommand::kAddressTaken:
     case internal::RegistryCommand::kHealthPlan:
     case internal::RegistryCommand::CHANGE_NOT_SET:
       return visit({Need::Kind::kEverything});

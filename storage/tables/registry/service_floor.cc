@@ -89,7 +89,8 @@ void Add(const InstanceRecord& record, uint32_t by, ServiceCount* count) {
 }
 
 bool Equal(const ServiceCount& a, const ServiceCount& b) {
-  return a.instances() == b.instances() && a.healthy() == b.healthy() && a.held() == b.held();
+  return a.instances() == b.instances() && a.healthy() == b.healthy() && a.held() == b.held() &&
+         a.expects() == b.expects();
 }
 
 }  // namespace
@@ -126,6 +127,7 @@ void ServiceFloor::EndSlowRelease(std::string_view count_key, TableTxn* txn) {
   const std::string instance_key = InstanceKeyOfCount(count_key);
   ServiceFloor floor(instance_key, txn);
   CAIRN_CHECK(floor.stored_.has_value()) << "a lease holds a count that is not there";
+  floor.stored_->clear_expects();
   txn->Put(Space::kSystem, count_key, floor.stored_->SerializeAsString(), 0);
   floor.release_lease_ = 0;
   floor.Finish();
@@ -147,6 +149,17 @@ ServiceFloor::ServiceFloor(std::string_view instance_key, TableTxn* txn)
     CAIRN_CHECK(stored_.emplace().ParseFromString(*stored->bytes)) << "a stored count does not parse";
     release_lease_ = stored->lease;
   }
+}
+
+void ServiceFloor::Expect(ServiceCount::Expected expected, uint32_t seconds) {
+  if (!last_resort_ || seconds == 0) return;
+  count_ = stored_.has_value() ? *stored_ : Count();
+  const uint32_t may_follow = expected == ServiceCount::FAILURES ? count_.healthy() : count_.held();
+  if (count_.instances() < kFewestInstances || may_follow == 0 || count_.expects() == expected) return;
+  count_.set_expects(expected);
+  txn_->Put(Space::kSystem, ServiceCountKeyOf(name_space_, service_), count_.SerializeAsString(),
+            txn_->GrantLease(std::min<int64_t>(seconds, kLongestHoldSeconds)));
+  if (release_lease_ != 0) txn_->EndLease(release_lease_);
 }
 
 ServiceCount ServiceFloor::Count() const {
@@ -198,6 +211,8 @@ void ServiceFloor::Replace(const InstanceRecord* before, InstanceRecord* after) 
 }
 
 void ServiceFloor::DecideLastResort(const InstanceRecord* before, InstanceRecord* after) {
+  has_newcomer_ = IsTrulyHealthy(*after) &&
+                  (before == nullptr || TrueState(*before) == cairn::v1::INSTANCE_STATE_STARTING);
   if (before == nullptr) return;
   const bool fails_now = !IsDecidedByHand(*before) && IsTrulyHealthy(*before) && HasFailed(*after);
   // A drain or a deregistration of the last healthy instance must not bring dead instances back.
@@ -206,11 +221,14 @@ void ServiceFloor::DecideLastResort(const InstanceRecord* before, InstanceRecord
   if (returns && IsTrulyHealthy(*after) && txn_->level() >= Level::kSafeDefaults)
     returned_ttl_s_ = std::min(LongestTtlS(*before), kLongestSlowReleaseS);
   if (!MayBeLastResort(*after)) return ForgetFailure(instance_key_, txn_);
-  if (fails_now && count_.instances() >= kFewestInstances)
-    RememberFailure(instance_key_, ShownState(*before), /*is_held=*/Below(), txn_);
+  const bool is_remembered = fails_now && count_.instances() >= kFewestInstances;
+  const bool is_expected = is_remembered && count_.expects() == ServiceCount::FAILURES;
+  if (is_remembered)
+    RememberFailure(instance_key_, ShownState(*before), /*is_held=*/Below() || is_expected, txn_);
   const bool stays_held = before->held() != kNone && FindFailure(instance_key_, txn_).has_value();
-  const bool lingers = stays_held && release_lease_ != 0 && IsOnlySilent(*after);
-  if (!lingers && (!Below() || !(fails_now || stays_held))) return;
+  const bool lingers = stays_held && release_lease_ != 0 &&
+                       (IsOnlySilent(*after) || count_.expects() != ServiceCount::NOTHING);
+  if (!lingers && !is_expected && (!Below() || !(fails_now || stays_held))) return;
   after->set_held(ShownState(*before));
   count_.set_held(count_.held() + 1);
 }
@@ -248,6 +266,8 @@ void ServiceFloor::Release(bool keeps_silent) {
   for (auto& [key, record] : HeldInstances(InstancePrefix(name_space_, service_), txn_)) {
     if (keeps_silent && IsOnlySilent(record)) {
       ++kept;
+      if (txn_->level() >= Level::kFairGuards)
+        returned_ttl_s_ = std::clamp(LongestTtlS(record), returned_ttl_s_, kLongestSlowReleaseS);
     } else {
       WriteHold(key, std::move(record), kNone, txn_);
     }
@@ -258,8 +278,14 @@ void ServiceFloor::Release(bool keeps_silent) {
 void ServiceFloor::Finish() {
   if (!counts_ || (!is_counted_ && !stored_.has_value())) return;
   if (!is_counted_) count_ = *stored_;
-  if (lost_last_healthy_) HoldRecentFailures();
-  int64_t lease = last_resort_ && count_.held() > 0 && !Below() ? release_lease_ : 0;
+  if (lost_last_healthy_ && count_.held() < count_.instances()) HoldRecentFailures();
+  // Expected failures may not have begun yet. A new instance shows that members can see life.
+  const bool needs_time =
+      count_.expects() == ServiceCount::FAILURES
+          ? !has_newcomer_ && count_.instances() >= kFewestInstances && (count_.held() > 0 || !Holds())
+          : count_.held() > 0;
+  int64_t lease = last_resort_ && needs_time && !Below() ? release_lease_ : 0;
+  if (lease == 0) count_.clear_expects();
   if (count_.held() > 0 && !Below() && lease == 0) {
     Release(/*keeps_silent=*/returned_ttl_s_ > 0);
     if (count_.held() > 0) lease = txn_->GrantLease(returned_ttl_s_);

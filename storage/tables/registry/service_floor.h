@@ -17,6 +17,9 @@
 // other silent instances probably return soon too. Their holds then last for one more TTL. A lease on the
 // service's count measures that time.
 //
+// From level 13 on, members can begin such a time, because only they see heartbeats and runs of checks. They
+// do so when no instance shows life, and when an unreachable one returns (ServiceCount.expects).
+//
 // How many instances of a service there are and are truly healthy stands in a record of its own
 // (ServiceCount), so that a change costs the same however many there are. Before there is a plan nothing is
 // counted or held.
@@ -56,6 +59,9 @@ class ServiceFloor {
   void Replace(const cairn::internal::InstanceRecord* before, cairn::internal::InstanceRecord* after);
   // After it has been written: begins or ends the holds of the other instances.
   void Finish();
+  // Instead of Replace() and Finish(). It does not extend a time of the same kind.
+  void Expect(cairn::internal::ServiceCount::Expected expected, uint32_t seconds);
+
   // Whether failures of the service are held back.
   bool Holds() const { return stored_.has_value() && stored_->held() > 0; }
 
@@ -73,6 +79,7 @@ class ServiceFloor {
   const std::string_view instance_key_;
   bool counts_ = false;  // there is a plan
   bool last_resort_ = false;
+  bool has_newcomer_ = false;       // This change makes an instance healthy for the first time.
   bool lost_last_healthy_ = false;  // by this change, and through a failure
   uint32_t returned_ttl_s_ = 0;     // Not 0 if this change brings a held instance back from an expired TTL.
   int64_t release_lease_ = 0;       // Not 0 during a slow release.

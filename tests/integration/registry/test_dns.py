@@ -239,3 +239,14 @@ def test_dns_browse_lists_the_services_of_one_namespace(server, registry_api):
 
         wait_until(lambda: listed("service.cairn") == ["_web._tcp.service.cairn."], 10, "the list")
         assert listed("service.prod.ns.cairn") == ["_db._tcp.service.prod.ns.cairn."]
+
+
+@pytest.mark.parametrize(("member", "transport"), [(1, "+notcp"), (2, "+tcp")])
+def test_a_host_name_comes_with_its_address_and_a_tag_may_have_dots(dns, registry, registry_api, member, transport):
+    register(registry, registry_api, "named", 1, address="localhost", tags=["v1.0.1"])
+    port, name = dns.dns_ports[member], "v1.0.1.named.service.cairn"
+    wait_until(lambda: dig(port, name, "SRV")[0], 60, "the instance at that member")
+    answers = dig(port, name, "A", transport)[0]
+    assert [record[3:] for record in answers] == [["CNAME", "localhost."], ["A", "127.0.0.1"]]
+    assert dig(port, "v1.0.2.named.service.cairn")[0] == []
+    assert dig(port, "localhost")[1] == "REFUSED"

@@ -80,11 +80,11 @@ def test_a_fleet_that_is_really_gone_leaves_after_the_longest_delay(server, dela
         registry = cluster.caller().Registry
         register(registry, "web", FLEET)
 
-        def only_a_fifth_is_left():
-            beat(registry, "web", FLEET // 5)
-            return alive(registry, "web") == FLEET // 5
+        def only_two_are_left():
+            beat(registry, "web", 2)
+            return alive(registry, "web") == 2
 
-        wait_until(only_a_fifth_is_left, PATIENCE / 2, "the expiries", every=0.2)
+        wait_until(only_two_are_left, PATIENCE / 2, "the expiries", every=0.2)
         cluster.members[0].terminate()  # The log is complete only then.
         assert ("fallen silent together" in cluster.members[0].log(1 << 20)) == (delay != "0")
 

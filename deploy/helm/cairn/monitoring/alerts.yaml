@@ -214,7 +214,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} offers failed instances, because a service has too few healthy ones."
-          runbook_url: docs/registry.md#health-floor
+          runbook_url: docs/registry.md#who-stays-listed
       - alert: CairnRolloutAborted
         expr: sum by (job) (increase(cairn_config_guard_aborts_total{job=~".*cairn.*"}[10m])) > 0
         for: 0m

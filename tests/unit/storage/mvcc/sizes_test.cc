@@ -84,9 +84,9 @@ TEST_F(StoreSizesTest, OnlyRangesAtAnEarlierRevisionVisitDeletedKeysAndThatHasAn
   const std::string earlier = absl::StrCat("count_only: true revision: ", store().revision().value());
   Do("delete_range {key: 'k/' range_end: 'k0'}");
   EXPECT_EQ(Do(TxnWithRanges(1000, "")), ClientError::kOk);
-  EXPECT_FALSE(ReadsTooMuch(1000, earlier));
+  EXPECT_FALSE(ReadsTooMuch(2000, earlier));
   const Revision before = store().revision();
-  EXPECT_EQ(Do(TxnWithRanges(1000, earlier)), ClientError::kTxnReadsTooLong);
+  EXPECT_EQ(Do(TxnWithRanges(2000, earlier)), ClientError::kTxnReadsTooLong);
   EXPECT_GT(store().revision(), before);
 }
 

@@ -41,6 +41,7 @@ TEST(DnsNameTest, Rfc2782NamesServiceAndProtocol) {
   EXPECT_EQ(web.kind, Kind::kService);
   EXPECT_EQ(web.service, "web");
   EXPECT_EQ(web.protocol, "http");
+  EXPECT_EQ(Parse("v1.0.1.web.service.cairn").tag, "v1.0.1");
   EXPECT_EQ(Parse("_web.tcp.service.cairn").kind, Kind::kUnknown);
   EXPECT_EQ(Parse("web._tcp.service.cairn").kind, Kind::kUnknown);
 }
@@ -91,7 +92,7 @@ TEST(DnsNameTest, WhatHasNamesBelowItExists) {
 }
 
 TEST(DnsNameTest, WhatCannotBeThereIsUnknown) {
-  for (const char* name : {"web.cairn", "a.b.c.service.cairn", "zz.addr.cairn", "7f00001.addr.cairn",
+  for (const char* name : {"web.cairn", "a._b.c.service.cairn", "zz.addr.cairn", "7f00001.addr.cairn",
                            "x.7f000001.addr.cairn", "web.services.cairn"}) {
     EXPECT_EQ(Parse(name).kind, Kind::kUnknown) << name;
   }

@@ -125,6 +125,9 @@ TEST_F(ShortRoomTest, AFollowerGivesUpHistoryForItsMemoryOrItsDisk) {
   volume_->space.free_bytes = storage::EnoughSpaceMark(volume_->space.total_bytes) + 9 * kHundredth;
   Pass();
   Pass();
+  EXPECT_EQ(store_.compacted.value(), 4000) << "history is small beside the room until the alarm";
+  store_.estimates.history_bytes = 20 * kHundredth;
+  Pass();
   EXPECT_EQ(store_.compacted.value(), 6000);
   EXPECT_EQ(log_.Count("the disk fills up"), 1);
   EXPECT_FALSE(kernel_.NoSpace());

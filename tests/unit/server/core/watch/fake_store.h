@@ -173,6 +173,7 @@ class FakeStore : public storage::Store {
   std::vector<storage::LeaseInfo> AllLeases() const override { return {}; }
   size_t lease_count() const override { return 0; }
   absl::Duration EstimateExpiry(storage::LeaseId) const override { return {}; }
+  std::string_view SoleKeyOfLease(storage::LeaseId) const override { return {}; }
   bool IsHeartbeatLease(storage::LeaseId) override { return false; }
   bool HasDependants(storage::LeaseId) const override { return false; }
   absl::Duration GraceOf(storage::LeaseId) override { return {}; }

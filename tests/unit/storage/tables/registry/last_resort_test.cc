@@ -87,6 +87,32 @@ TEST_F(LastResortTest, DeadInstancesBesideALiveOneAreNotOfferedAndAreRemovedOnTi
   EXPECT_EQ(FailureLease('d'), 0);
 }
 
+TEST_F(LastResortTest, ExpectedFailuresAreHeldUntilTheirTimeEndsOrANewInstanceComes) {
+  RegistryCommand expect;
+  *expect.mutable_expect_failures()->mutable_key() = RegisterCommand("a", 0).register_().key();
+  expect.mutable_expect_failures()->set_seconds(10);
+  Register("abcde", /*ttl_s=*/10);
+  Do(expect);
+  const int64_t lease = ReleaseLease();
+  ExpireTtls("a");
+  Check("b", kCritical, /*port_closed=*/true);
+  Do(expect);
+  EXPECT_EQ(Offered(), "Acde");
+  ASSERT_EQ(ReleaseLease(), lease) << "nothing extends the time";
+  Expire(lease);
+  ExpireTtls("c");
+  EXPECT_EQ(Offered(), "de");
+
+  Do(expect);
+  ExpireTtls("d");
+  EXPECT_EQ(Offered(), "De");
+  Register("f");
+  EXPECT_EQ(Offered(), "ef");
+  Do(expect);
+  for (const char id : std::string("abcdef")) Do(DeregisterCommand({id}));
+  EXPECT_TRUE(tables_.leases.empty());
+}
+
 TEST_F(LastResortTest, InstancesThatFailAtOnceKeepTheirStatesUntilOneRecovers) {
   Register("abc");
   Check("a", kWarning);

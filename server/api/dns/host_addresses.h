@@ -1,0 +1,57 @@
+// Remembers the addresses of the host names that instances and nodes have registered. It looks them up off
+// the loop with the machine's resolver. No name from a query gets here, so this is no open resolver.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_API_DNS_HOST_ADDRESSES_H_
+#define CAIRN_SERVER_API_DNS_HOST_ADDRESSES_H_
+
+#include <boost/asio/ip/address.hpp>
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "common/lifetime.h"
+#include "server/loop/name_lookups.h"
+
+namespace cairn::server {
+
+class HostAddresses {
+ public:
+  using Addresses = std::vector<boost::asio::ip::address>;
+  static constexpr size_t kMostHosts = 10'000;
+
+  HostAddresses(boost::asio::io_context& io, std::function<absl::Duration()> now,
+                NameLookups::Resolve resolve = NameLookups::AskTheSystem)
+      : io_(io), now_(std::move(now)), resolve_(std::move(resolve)) {}
+
+  // Returns null until there is a recent answer. The result is valid until the next call.
+  const Addresses* Find(const std::string& name);
+  size_t size() const { return hosts_.size(); }
+
+ private:
+  struct Host {
+    std::string name;
+    Addresses addresses = {};
+    absl::Duration answered_at = -absl::InfiniteDuration();
+    bool is_asked = false;
+  };
+
+  void OnAnswer(const std::string& name, boost::system::error_code failed, const NameLookups::Found& found);
+
+  boost::asio::io_context& io_;
+  const std::function<absl::Duration()> now_;
+  const NameLookups::Resolve resolve_;
+  std::list<Host> hosts_;  // the one that was used last comes first
+  std::unordered_map<std::string, std::list<Host>::iterator> by_name_;
+  size_t under_way_ = 0;
+  std::unique_ptr<NameLookups> lookups_;  // Its threads start with the first name.
+  Lifetime lifetime_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_API_DNS_HOST_ADDRESSES_H_

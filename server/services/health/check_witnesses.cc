@@ -1,0 +1,127 @@
+#include "server/services/health/check_witnesses.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/names/checks.h"
+#include "server/services/health/witness.h"
+
+namespace cairn::server {
+namespace {
+
+// A sample stands for a larger service.
+constexpr size_t kMostAsked = 128;
+// Usually the first few answer within this time, and the others are left alone.
+constexpr absl::Duration kFirstAnswers = absl::Milliseconds(200);
+constexpr absl::Duration kVerdictLasts = absl::Seconds(5);
+
+const v1::Check* FirstRunCheckOf(const CatalogInstance& instance) {
+  for (const v1::Check& check : instance.whole().checks()) {
+    if (!check.has_ttl()) return &check;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+void CheckWitnesses::Search(const v1::Instance& failed, raft::NodeId member, Done done) {
+  const ServiceName name = ServiceNameOf(failed);
+  Service& service = services_[name];
+  if (service.has_newcomer) return done(absl::ZeroDuration());
+  if (loop_.Now() < service.valid_until) return done(service.hold);
+  service.later.push_back(std::move(done));
+  if (service.round == nullptr) Begin(name, member, failed.id());
+}
+
+void CheckWitnesses::Begin(const ServiceName& name, raft::NodeId member, const std::string& failed_id) {
+  Service& service = services_[name];
+  const auto round = std::make_shared<Round>(Round{name, member, std::exchange(service.later, {})});
+  service.round = round;
+  const CatalogService* known = catalog_.Find(name.name_space, name.service);
+  if (known == nullptr || known->instances.size() < kFewestToHold) {
+    round->needed = 0;
+    return End(*round);
+  }
+  const size_t step = 1 + known->healthy / kMostAsked;
+  size_t number = 0;
+  round->needed = std::max<size_t>(WitnessesNeeded(known->healthy) / step, 1);
+  for (const auto& [id, instance] : known->instances) {
+    if (!IsListedOnMerit(*instance)) continue;
+    const v1::Check* check = FirstRunCheckOf(*instance);
+    if (check == nullptr) {
+      round->needed = 0;  // No fault of the checks can remove this sibling.
+      break;
+    }
+    if (id == failed_id || number++ % step != 0) continue;
+    round->unasked.push_back(instance);
+    round->timeout = std::max(round->timeout, TimeoutOf(*check));
+    round->period =
+        std::max(round->period, std::max(IntervalOf(*check) * 1.1, TimeoutOf(*check)) * FailingAfter(*check) +
+                                    2 * TimeoutOf(*check));
+  }
+  if (round->needed == 0 || round->unasked.empty()) return End(*round);
+  Ask(round, round->needed + 1);
+  round->timer = loop_.After(kFirstAnswers, [this, weak = std::weak_ptr(round)] {
+    const std::shared_ptr<Round> slow = weak.lock();
+    Ask(slow, kMostAsked);
+    slow->timer = loop_.After(slow->timeout + kFirstAnswers, [this, weak] { End(*weak.lock()); });
+  });
+}
+
+void CheckWitnesses::Ask(const std::shared_ptr<Round>& round, size_t count) {
+  for (; count > 0 && !round->unasked.empty(); --count, round->unasked.pop_back()) {
+    const CatalogInstance& sibling = *round->unasked.back();
+    auto target = std::make_shared<ProbeTarget>(TargetOfCheck(sibling.whole(), *FirstRunCheckOf(sibling)));
+    target->service += "witnesses";  // They get their own turn, and do not wait behind the dead.
+    ++round->under_way;
+    runs_.Run(round->member, KeyOfGeneration(sibling.shown), std::move(target),
+              [this, weak = std::weak_ptr(round)](const ProbeResult& result) {
+                const std::shared_ptr<Round> open = weak.lock();
+                if (open == nullptr) return;
+                if (storage::IsHealthy(result.state)) ++open->passed;
+                if (open->passed >= open->needed || (--open->under_way == 0 && open->unasked.empty()))
+                  End(*open);
+              });
+  }
+}
+
+// The caller keeps `round` alive.
+void CheckWitnesses::End(Round& round) {
+  Service& service = services_[round.name];
+  service.round = nullptr;
+  // Without any witness, the hold must last until the siblings have failed too. The last resort then takes
+  // over.
+  const absl::Duration hold = round.passed >= round.needed ? absl::ZeroDuration()
+                              : round.passed > 0           ? longest_delay_
+                                                           : round.period + absl::Seconds(2);
+  service.hold = hold;
+  service.kept_until = loop_.Now() + round.period + kVerdictLasts;
+  if (hold != absl::ZeroDuration()) {
+    service.valid_until = loop_.Now() + kVerdictLasts;
+    for (Done& done : std::exchange(service.later, {})) round.waiting.push_back(std::move(done));
+  }
+  if (!service.later.empty()) Begin(round.name, round.member, "");
+  for (const Done& done : round.waiting) done(hold);
+}
+
+bool CheckWitnesses::HasNewcomer(const ServiceName& name) const {
+  const auto service = services_.find(name);
+  return service != services_.end() && service->second.has_newcomer;
+}
+
+void CheckWitnesses::OnChanged(const InstanceChanged& change) {
+  if (services_.empty() || change.after == nullptr || !IsListedOnMerit(*change.after)) return;
+  if (change.before != nullptr && change.before->shown.state() != v1::INSTANCE_STATE_STARTING) return;
+  const auto found = services_.find(ServiceNameOf(change.after->shown));
+  if (found == services_.end()) return;
+  Service& service = found->second;
+  if (service.round != nullptr || service.hold != absl::ZeroDuration()) service.has_newcomer = true;
+}
+
+void CheckWitnesses::Tick() {
+  std::erase_if(services_, [this](const auto& each) {
+    return each.second.round == nullptr && each.second.kept_until < loop_.Now();
+  });
+}
+
+}  // namespace cairn::server
