@@ -4,11 +4,17 @@ import socket
 import subprocess
 
 import pytest
-from harness import namespaces, wait_until
-from harness.auth import PATIENCE_SECONDS, Caller, metric_total
+from harness import namespaces, prometheus, wait_until
+from harness.auth import PATIENCE_SECONDS, Caller
+from harness.consul import ConsulApi
 from harness.logins import Cairn
 
 COUNT = 30
+
+
+def metric(member, name):
+    page = ConsulApi(member.endpoint).ask("GET", "metrics", base="/").body
+    return sum(prometheus.parse(page.decode())[name].values())
 
 
 def test_another_member_takes_over_and_doctor_names_the_blind_one(server, cli):
@@ -29,13 +35,13 @@ def test_another_member_takes_over_and_doctor_names_the_blind_one(server, cli):
         counts = set()
 
         def listed():
-            return len(caller.Registry.Discover(service="web", only_healthy=True).instances)
+            return len(caller.Registry.Discover(service="web", selector={"only_healthy": True}).instances)
 
         def handed_over():
             counts.add(listed())
-            return metric_total(blind, "cairn_health_checks_handed_over")
+            return metric(blind, "cairn_health_checks_handed_over")
 
-        own = wait_until(lambda: metric_total(blind, "cairn_health_checks"), PATIENCE_SECONDS, "its checks")
+        own = wait_until(lambda: metric(blind, "cairn_health_checks"), PATIENCE_SECONDS, "its checks")
         wait_until(lambda: listed() == COUNT, PATIENCE_SECONDS, "all instances")
         blind.drop(incoming=[address])
         wait_until(lambda: handed_over() >= own, PATIENCE_SECONDS, "the takeover", every=0.2)

@@ -24,7 +24,8 @@ def register(registry, service, numbers, ttl_s=TTL):
 def listed(registry, service="web", beating=()):
     for number in beating:
         registry.Heartbeat(heartbeats=[{"instance": {"service": service, "id": str(number)}}])
-    return {int(each.id): each for each in registry.Discover(service=service, only_healthy=True).instances}
+    found = registry.Discover(service=service, selector={"only_healthy": True})
+    return {int(each.id): each for each in found.instances}
 
 
 def test_most_of_a_fleet_dies_and_leaves_beside_its_live_siblings(registry):
