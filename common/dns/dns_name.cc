@@ -89,7 +89,7 @@ DnsSubject ParseNode(Labels before) {
 
 DnsSubject ParseService(Labels before, DnsSubject subject) {
   // As in Consul, all labels before the service are one tag, such as v1.0.1.
-  if (before.size() > 2 && std::ranges::none_of(before, IsUnderscored)) {
+  if (before.size() > 2 && !IsUnderscored(before.back())) {
     subject.tag = absl::StrJoin(before.first(before.size() - 1), ".");
     before = before.last(1);
   }

@@ -16,6 +16,7 @@ namespace {
 constexpr uint8_t kQueryOpcode = 0;
 constexpr size_t kEndpointBytes = 160;  // in memory, with its names
 constexpr size_t kLongestNameBytes = 255;
+constexpr size_t kMostAliasAddresses = 8;
 constexpr size_t kVariants = 4;
 constexpr uint32_t kUsesOfVariant = 8;
 
@@ -164,6 +165,7 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
     entry.next = (entry.next + 1) % kVariants;
   }
   Variant& variant = entry.variants[entry.next];
+  if (variant.expires.has_value() && *variant.expires <= std::chrono::steady_clock::now()) variant.uses = 0;
   if (variant.uses++ % kUsesOfVariant == 0) {
     ++stats_.rendered;
     const size_t before = variant.wire.size();
@@ -171,7 +173,8 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
     entry.bytes += variant.wire.size() - before;
     stats_.kept_bytes += variant.wire.size() - before;
     while (stats_.kept_bytes > options_.kept_bytes && by_use_.size() > 1) Forget(std::prev(by_use_.end()));
-    if (has_host_) variant.uses = 0;  // Its addresses change without the service.
+    if (has_host_)
+      variant.expires = std::chrono::steady_clock::now() + std::chrono::seconds(lacks_host_ ? 0 : 1);
     if (waits()) return {};
   }
   // What differs between two that ask the same: the id, whether recursion is desired, the name's spelling.
@@ -293,26 +296,62 @@ void DnsResponder::AddAddresses(const DnsQuery& query, const std::vector<DnsEndp
   }
   if (any_ip || !IsAddressType(query.type)) return;
   // Only names: the first by weight is what this name stands for. There can be but one such record.
-  const auto resolved = std::ranges::find_if(endpoints, [&](const DnsEndpoint& endpoint) {
-    const auto* addresses = IsAsGood(endpoint, best) ? AddressesOf(endpoint.host) : nullptr;
-    return addresses != nullptr && !addresses->empty();
-  });
-  AddAlias(query, resolved != endpoints.end() ? resolved->host : best.host, answer);
+  AddAlias(query, ChooseHost(query, endpoints, best), answer);
 }
 
-const std::vector<boost::asio::ip::address>* DnsResponder::AddressesOf(const DnsLabels& host) const {
-  return options_.addresses_of == nullptr ? nullptr : options_.addresses_of(absl::StrJoin(host, "."));
+const DnsLabels& DnsResponder::ChooseHost(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
+                                          const DnsEndpoint& best) {
+  const auto fits = [&query](const boost::asio::ip::address& address) { return Fits(query.type, address); };
+  if (options_.hosts == nullptr || (std::ranges::any_of(AddressesOf(query, best.host), fits) && !lacks_host_))
+    return best.host;
+  const DnsEndpoint* chosen = &best;
+  for (const DnsEndpoint& endpoint : endpoints) {
+    if (!IsAsGood(endpoint, best)) continue;
+    const DnsHosts::Known known = options_.hosts->Find(absl::StrJoin(endpoint.host, "."));
+    if (!known.is_current || known.addresses.empty()) continue;
+    if (std::ranges::any_of(known.addresses, fits)) return endpoint.host;
+    if (lacks_host_) chosen = &endpoint;  // A query for AAAA need not wait for each host that has only IPv4.
+  }
+  return chosen->host;
+}
+
+std::vector<boost::asio::ip::address> DnsResponder::AddressesOf(const DnsQuery& query,
+                                                                const DnsLabels& host) {
+  const DnsSubject target = ParseDnsName(host, options_.domain, options_.datacenter);
+  if (target.kind == DnsSubject::Kind::kOutside) {
+    if (options_.hosts == nullptr) return {};
+    const DnsSubject asked = ParseDnsName(query.name, options_.domain, options_.datacenter);
+    const std::string name = absl::StrJoin(host, ".");
+    options_.hosts->Refresh(name, absl::AsciiStrToLower(absl::StrCat(asked.name_space, "/", asked.service)));
+    const DnsHosts::Known known = options_.hosts->Find(name);
+    lacks_host_ = !known.is_current;
+    return {known.addresses.begin(), known.addresses.end()};
+  }
+  // A name in the own domain is followed only once, so names cannot form a loop.
+  if (target.kind == DnsSubject::Kind::kAddress) return {target.address};
+  std::vector<DnsEndpoint> endpoints;
+  if (target.kind == DnsSubject::Kind::kService && source_.Knows(target))
+    endpoints = FindDnsService(source_, target, DnsSdPart::kNone).endpoints;
+  if (target.kind == DnsSubject::Kind::kNode)
+    SetDnsAddress(source_.AddressOfNode(target.node).value_or(""), &endpoints.emplace_back());
+  if (endpoints.empty()) return {};
+  ShuffleByWeight(&endpoints, random_);
+  const DnsEndpoint& best = BestOf(endpoints);
+  std::vector<boost::asio::ip::address> addresses;
+  for (const DnsEndpoint& endpoint : endpoints) {
+    if (!endpoint.ip || !Fits(query.type, *endpoint.ip) || !IsAsGood(endpoint, best)) continue;
+    if (addresses.size() < kMostAliasAddresses && std::ranges::count(addresses, *endpoint.ip) == 0)
+      addresses.push_back(*endpoint.ip);
+  }
+  return addresses;
 }
 
 // A forwarder such as dnsmasq does not follow a CNAME, so the answer needs the host's addresses too.
 void DnsResponder::AddAlias(const DnsQuery& query, const DnsLabels& host, DnsAnswer* answer) {
   answer->answers.push_back({query.name, DnsType::kCname, ttl_s_, DnsNameData(host)});
-  if (options_.addresses_of == nullptr || !IsAddressType(query.type)) return;
-  const auto* addresses = AddressesOf(host);
+  if (!IsAddressType(query.type)) return;
   has_host_ = true;
-  lacks_host_ = addresses == nullptr;
-  if (lacks_host_) return;
-  for (const boost::asio::ip::address& address : *addresses) {
+  for (const boost::asio::ip::address& address : AddressesOf(query, host)) {
     if (Fits(query.type, address)) answer->answers.push_back(AddressRecord(host, address));
   }
 }

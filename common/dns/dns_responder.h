@@ -10,6 +10,7 @@
 #define CAIRN_COMMON_DNS_DNS_RESPONDER_H_
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -39,9 +40,7 @@ struct DnsResponderOptions {
   // Memory for answers that are kept, at most; an ordinary one takes a kilobyte or two with its variants.
   size_t kept_bytes = 32 << 20;
   bool lists_services = false;  // answers _services._dns-sd._udp
-  // Returns the addresses of a registered host name, or null while it looks them up. Unset: a CNAME stands
-  // alone.
-  std::function<const std::vector<boost::asio::ip::address>*(const std::string& host)> addresses_of = nullptr;
+  DnsHosts* hosts = nullptr;    // Without it, a CNAME to another domain stands alone.
 };
 
 enum class DnsTransport { kUdp, kTcp };
@@ -71,6 +70,7 @@ class DnsResponder {
   struct Variant {
     std::string wire;
     uint32_t uses = 0;
+    std::optional<std::chrono::steady_clock::time_point> expires;  // if it has the addresses of a host name
   };
   // Of one question about a service: what stands on the wire, as of a change of it.
   struct Kept {
@@ -97,7 +97,11 @@ class DnsResponder {
   DnsRecord SrvRecord(const DnsQuery& query, const DnsEndpoint& endpoint) const;
   void AddSrvTargets(const std::vector<DnsEndpoint>& endpoints, DnsAnswer* answer) const;
   void AddAddresses(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints, DnsAnswer* answer);
-  const std::vector<boost::asio::ip::address>* AddressesOf(const DnsLabels& host) const;
+  // Returns `best`, or an equal endpoint if only that one's address is known.
+  const DnsLabels& ChooseHost(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
+                              const DnsEndpoint& best);
+  // Begins a lookup if one is needed.
+  std::vector<boost::asio::ip::address> AddressesOf(const DnsQuery& query, const DnsLabels& host);
   void AddAlias(const DnsQuery& query, const DnsLabels& host, DnsAnswer* answer);
   DnsLabels InDomain(DnsLabels name) const;
   DnsLabels AddressName(const boost::asio::ip::address& address) const;

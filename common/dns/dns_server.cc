@@ -33,9 +33,9 @@ constexpr size_t kRoundsInTurn = 4;
 // A query has a name of at most 255 bytes and little besides.
 constexpr size_t kMaxQueryBytes = 1500;
 constexpr int kReceiveBufferBytes = 1 << 20;
-// A query waits for the lookup of a host name. Its pauses double, and take about a second together.
+// A query waits for the lookup of a host name. Its pauses double, and take about two seconds together.
 constexpr std::chrono::milliseconds kFirstHostPause{2};
-constexpr std::chrono::milliseconds kLastHostPause{512};
+constexpr std::chrono::milliseconds kLastHostPause{1024};
 constexpr size_t kMostWaitingQueries = 256;
 
 // Room for the address that a query was sent to.

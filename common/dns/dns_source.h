@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -16,6 +17,20 @@
 #include "proto/cairn/v1/registry.pb.h"
 
 namespace cairn::server {
+
+// The addresses of host names outside the domain.
+class DnsHosts {
+ public:
+  struct Known {
+    std::span<const boost::asio::ip::address> addresses = {};  // valid until the next call
+    bool is_current = false;                                   // Otherwise a lookup is worth waiting for.
+  };
+
+  virtual ~DnsHosts() = default;
+  virtual Known Find(const std::string& name) const = 0;
+  // Begins a lookup if one is due. `owner` is the service or node that has registered the name.
+  virtual void Refresh(const std::string& name, const std::string& owner) = 0;
+};
 
 class DnsSource {
  public:

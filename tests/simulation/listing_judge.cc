@@ -66,6 +66,20 @@ std::string DeadLeaveBesideSibling(uint64_t seed) {
   return "";
 }
 
+// The siblings fail too slowly to change their state, so nothing but a new search can find them alive.
+std::string LateWitnessEndsTheHold(uint64_t seed) {
+  ListingWorld world(seed, {.most = 1, .kind = ListingWorld::Kind::kChecked});
+  Service& service = world.services()[0];
+  service.check.set_failing_after(50);
+  for (int sibling = 0; sibling < 3; ++sibling) world.AddInstance(service);
+  world.Pass(kSlack);
+  Set(service.instances, Truth::kSilent);
+  world.Pass(service.period + kSlack);
+  Set(Instances(service.instances).subspan(1), Truth::kReachable);
+  world.Pass(2 * service.period + kSlack);
+  return MustBeGone(service, Instances(service.instances).first(1));
+}
+
 std::string SmallServiceLeaves(uint64_t seed) {
   ListingWorld world(seed, {.most = 2});
   const Service& service = world.services()[0];
@@ -138,7 +152,17 @@ std::string CutOffStay(uint64_t seed, const ListingWorld::Wishes& wishes, bool i
 std::string BlindMemberRemovesNone(uint64_t seed) {
   ListingWorld world(seed, {.kind = ListingWorld::Kind::kChecked});
   const Service& service = world.services()[0];
+  if (seed % 4 == 0) {  // The instances are down when the member goes blind.
+    Set(service.instances, Truth::kPortClosed);
+    world.Pass(service.period);
+    Set(service.instances, Truth::kReachable);
+  }
   world.BlindMember();
+  if (seed % 4 == 0) {
+    world.Pass(service.period + kSlack);
+    world.services()[0].fewest_listed =
+        static_cast<size_t>(std::ranges::count_if(service.instances, &Instance::is_listed));
+  }
   world.Pass(2 * kMinute);
   if (std::string miss = MustHaveShown(world, 10); !miss.empty()) return miss;
   if (!world.NamesBlindMember()) return Miss(service, "doctor does not name just that member");
@@ -185,6 +209,8 @@ std::string PlainFactsApply(uint64_t seed) {
 
 constexpr JudgeRow kRows[] = {
     {"Instances die beside a live sibling. They leave within a period plus 2 s.", DeadLeaveBesideSibling},
+    {"One dies while its siblings hang briefly. It leaves within two periods of their return.",
+     LateWitnessEndsTheHold},
     {"A service of one or two dies. It leaves as fast.", SmallServiceLeaves},
     {"All but one of over 20 fall silent. They stay, but only for the longest delay.", OneBypassesTheProxy},
     {"A service has failed, and a new instance turns healthy. The dead leave within 2 s.",

@@ -6,17 +6,26 @@
 namespace cairn::server {
 namespace {
 
-// The machine's resolver tells no TTL. An answer is renewed after the first time, and unused after the
-// second.
-constexpr absl::Duration kHostIsFresh = absl::Seconds(5);
-constexpr absl::Duration kHostIsUsable = absl::Seconds(30);
-constexpr size_t kHostThreads = 8;
+// The machine's resolver tells no TTL. A name in use is renewed early, so that its queries never wait.
+constexpr absl::Duration kHostIsFresh = absl::Seconds(3);
+constexpr absl::Duration kHostIsCurrent = absl::Seconds(5);
+constexpr size_t kHostThreads = 16;
+// A service whose name servers are silent must leave threads for the others.
+constexpr size_t kMostLookupsOfOwner = 2;
 constexpr size_t kMostHostLookups = 256;
 constexpr ptrdiff_t kMostAddressesOfFamily = 8;
 
 }  // namespace
 
-const HostAddresses::Addresses* HostAddresses::Find(const std::string& name) {
+DnsHosts::Known HostAddresses::Find(const std::string& name) const {
+  const auto known = by_name_.find(name);
+  if (known == by_name_.end()) return {};
+  const Host& host = *known->second;
+  return {host.addresses,
+          (host.has_timed_out && !host.addresses.empty()) || now_() - host.answered_at < kHostIsCurrent};
+}
+
+void HostAddresses::Refresh(const std::string& name, const std::string& owner) {
   const auto [known, is_new] = by_name_.try_emplace(name);
   if (is_new) known->second = hosts_.insert(hosts_.begin(), {name});
   hosts_.splice(hosts_.begin(), hosts_, known->second);
@@ -25,26 +34,25 @@ const HostAddresses::Addresses* HostAddresses::Find(const std::string& name) {
     hosts_.pop_back();
   }
   Host& host = hosts_.front();
-  const absl::Duration age = now_() - host.answered_at;
-  if (age >= kHostIsFresh && !host.is_asked && under_way_ < kMostHostLookups) {
-    host.is_asked = true;
-    ++under_way_;
-    if (lookups_ == nullptr) lookups_ = std::make_unique<NameLookups>(io_, kHostThreads, resolve_);
-    lookups_->Begin(name, "0", lifetime_.Guard(std::bind_front(&HostAddresses::OnAnswer, this, name)));
-  }
-  return age < kHostIsUsable ? &host.addresses : nullptr;
+  if (host.is_asked || now_() - host.answered_at < kHostIsFresh) return;
+  if (under_way_.size() >= kMostHostLookups || under_way_.count(owner) >= kMostLookupsOfOwner) return;
+  host.is_asked = true;
+  under_way_.insert(owner);
+  if (lookups_ == nullptr) lookups_ = std::make_unique<NameLookups>(io_, kHostThreads, resolve_);
+  lookups_->Begin(name, "0", lifetime_.Guard(std::bind_front(&HostAddresses::OnAnswer, this, name, owner)));
 }
 
-void HostAddresses::OnAnswer(const std::string& name, boost::system::error_code failed,
-                             const NameLookups::Found& found) {
-  --under_way_;
+void HostAddresses::OnAnswer(const std::string& name, const std::string& owner,
+                             boost::system::error_code failed, const NameLookups::Found& found) {
+  under_way_.erase(under_way_.find(owner));
   const auto known = by_name_.find(name);
   if (known == by_name_.end()) return;
   Host& host = *known->second;
   host.is_asked = false;
   host.answered_at = now_();
   // Keep the old addresses while the name servers are down.
-  if (failed == boost::asio::error::host_not_found_try_again) return;
+  host.has_timed_out = failed == boost::asio::error::host_not_found_try_again;
+  if (host.has_timed_out) return;
   host.addresses.clear();
   for (const auto& one : found) {
     const boost::asio::ip::address address = one.endpoint().address();

@@ -11,15 +11,17 @@
 #include <memory>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "absl/time/time.h"
+#include "common/dns/dns_source.h"
 #include "common/lifetime.h"
 #include "server/loop/name_lookups.h"
 
 namespace cairn::server {
 
-class HostAddresses {
+class HostAddresses final : public DnsHosts {
  public:
   using Addresses = std::vector<boost::asio::ip::address>;
   static constexpr size_t kMostHosts = 10'000;
@@ -28,8 +30,8 @@ class HostAddresses {
                 NameLookups::Resolve resolve = NameLookups::AskTheSystem)
       : io_(io), now_(std::move(now)), resolve_(std::move(resolve)) {}
 
-  // Returns null until there is a recent answer. The result is valid until the next call.
-  const Addresses* Find(const std::string& name);
+  Known Find(const std::string& name) const override;
+  void Refresh(const std::string& name, const std::string& owner) override;
   size_t size() const { return hosts_.size(); }
 
  private:
@@ -38,17 +40,19 @@ class HostAddresses {
     Addresses addresses = {};
     absl::Duration answered_at = -absl::InfiniteDuration();
     bool is_asked = false;
+    bool has_timed_out = false;  // Queries do not wait for such a name.
   };
 
-  void OnAnswer(const std::string& name, boost::system::error_code failed, const NameLookups::Found& found);
+  void OnAnswer(const std::string& name, const std::string& owner, boost::system::error_code failed,
+                const NameLookups::Found& found);
 
   boost::asio::io_context& io_;
   const std::function<absl::Duration()> now_;
   const NameLookups::Resolve resolve_;
   std::list<Host> hosts_;  // the one that was used last comes first
   std::unordered_map<std::string, std::list<Host>::iterator> by_name_;
-  size_t under_way_ = 0;
-  std::unique_ptr<NameLookups> lookups_;  // Its threads start with the first name.
+  std::unordered_multiset<std::string> under_way_;  // the owner of each lookup
+  std::unique_ptr<NameLookups> lookups_;            // Its threads start with the first name.
   Lifetime lifetime_;
 };
 

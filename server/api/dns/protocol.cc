@@ -74,7 +74,7 @@ std::vector<boost::asio::ip::address> AddressesOfMembers(const Kernel& kernel) {
 
 DnsResponderOptions ResponderOptions(const Options& options, const Kernel& kernel, HostAddresses& hosts) {
   DnsResponderOptions responder;
-  responder.addresses_of = std::bind_front(&HostAddresses::Find, &hosts);
+  responder.hosts = &hosts;
   responder.domain = *ParseDnsDomain(options.of_protocols.Text(kDnsDomain));
   responder.datacenter = options.datacenter;
   responder.ttl = options.of_protocols.Duration(kDnsTtl);

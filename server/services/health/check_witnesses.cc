@@ -13,10 +13,13 @@ namespace {
 constexpr size_t kMostAsked = 128;
 // Usually the first few answer within this time, and the others are left alone.
 constexpr absl::Duration kFirstAnswers = absl::Milliseconds(200);
-constexpr absl::Duration kVerdictLasts = absl::Seconds(5);
+constexpr absl::Duration kVerdictLasts = absl::Seconds(2);
 
-const v1::Check* FirstRunCheckOf(const CatalogInstance& instance) {
-  for (const v1::Check& check : instance.whole().checks()) {
+// Returns the check at this position if members run it, or else the first that they run.
+const v1::Check* RunCheckOf(const CatalogInstance& instance, int position) {
+  const auto& checks = instance.whole().checks();
+  if (position < checks.size() && !checks[position].has_ttl()) return &checks[position];
+  for (const v1::Check& check : checks) {
     if (!check.has_ttl()) return &check;
   }
   return nullptr;
@@ -24,18 +27,22 @@ const v1::Check* FirstRunCheckOf(const CatalogInstance& instance) {
 
 }  // namespace
 
-void CheckWitnesses::Search(const v1::Instance& failed, raft::NodeId member, Done done) {
+void CheckWitnesses::Search(const v1::Instance& failed, const std::string& check, raft::NodeId member,
+                            Done done) {
   const ServiceName name = ServiceNameOf(failed);
   Service& service = services_[name];
   if (service.has_newcomer) return done(absl::ZeroDuration());
   if (loop_.Now() < service.valid_until) return done(service.hold);
   service.later.push_back(std::move(done));
-  if (service.round == nullptr) Begin(name, member, failed.id());
+  int position = 0;
+  while (position < failed.checks_size() && failed.checks(position).id() != check) ++position;
+  if (service.round == nullptr) Begin(name, member, position, failed.id());
 }
 
-void CheckWitnesses::Begin(const ServiceName& name, raft::NodeId member, const std::string& failed_id) {
+void CheckWitnesses::Begin(const ServiceName& name, raft::NodeId member, int check,
+                           const std::string& failed_id) {
   Service& service = services_[name];
-  const auto round = std::make_shared<Round>(Round{name, member, std::exchange(service.later, {})});
+  const auto round = std::make_shared<Round>(Round{name, member, check, std::exchange(service.later, {})});
   service.round = round;
   const CatalogService* known = catalog_.Find(name.name_space, name.service);
   if (known == nullptr || known->instances.size() < kFewestToHold) {
@@ -47,17 +54,17 @@ void CheckWitnesses::Begin(const ServiceName& name, raft::NodeId member, const s
   round->needed = std::max<size_t>(WitnessesNeeded(known->healthy) / step, 1);
   for (const auto& [id, instance] : known->instances) {
     if (!IsListedOnMerit(*instance)) continue;
-    const v1::Check* check = FirstRunCheckOf(*instance);
-    if (check == nullptr) {
+    const v1::Check* same = RunCheckOf(*instance, check);
+    if (same == nullptr) {
       round->needed = 0;  // No fault of the checks can remove this sibling.
       break;
     }
     if (id == failed_id || number++ % step != 0) continue;
     round->unasked.push_back(instance);
-    round->timeout = std::max(round->timeout, TimeoutOf(*check));
+    round->timeout = std::max(round->timeout, TimeoutOf(*same));
     round->period =
-        std::max(round->period, std::max(IntervalOf(*check) * 1.1, TimeoutOf(*check)) * FailingAfter(*check) +
-                                    2 * TimeoutOf(*check));
+        std::max(round->period, std::max(IntervalOf(*same) * 1.1, TimeoutOf(*same)) * FailingAfter(*same) +
+                                    2 * TimeoutOf(*same));
   }
   if (round->needed == 0 || round->unasked.empty()) return End(*round);
   Ask(round, round->needed + 1);
@@ -71,7 +78,8 @@ void CheckWitnesses::Begin(const ServiceName& name, raft::NodeId member, const s
 void CheckWitnesses::Ask(const std::shared_ptr<Round>& round, size_t count) {
   for (; count > 0 && !round->unasked.empty(); --count, round->unasked.pop_back()) {
     const CatalogInstance& sibling = *round->unasked.back();
-    auto target = std::make_shared<ProbeTarget>(TargetOfCheck(sibling.whole(), *FirstRunCheckOf(sibling)));
+    auto target =
+        std::make_shared<ProbeTarget>(TargetOfCheck(sibling.whole(), *RunCheckOf(sibling, round->check)));
     target->service += "witnesses";  // They get their own turn, and do not wait behind the dead.
     ++round->under_way;
     runs_.Run(round->member, KeyOfGeneration(sibling.shown), std::move(target),
@@ -95,12 +103,13 @@ void CheckWitnesses::End(Round& round) {
                               : round.passed > 0           ? longest_delay_
                                                            : round.period + absl::Seconds(2);
   service.hold = hold;
-  service.kept_until = loop_.Now() + round.period + kVerdictLasts;
+  service.kept_until =
+      std::max(service.kept_until, loop_.Now() + round.period + round.timeout + kVerdictLasts);
   if (hold != absl::ZeroDuration()) {
     service.valid_until = loop_.Now() + kVerdictLasts;
     for (Done& done : std::exchange(service.later, {})) round.waiting.push_back(std::move(done));
   }
-  if (!service.later.empty()) Begin(round.name, round.member, "");
+  if (!service.later.empty()) Begin(round.name, round.member, round.check, "");
   for (const Done& done : round.waiting) done(hold);
 }
 
@@ -111,7 +120,9 @@ bool CheckWitnesses::HasNewcomer(const ServiceName& name) const {
 
 void CheckWitnesses::OnChanged(const InstanceChanged& change) {
   if (services_.empty() || change.after == nullptr || !IsListedOnMerit(*change.after)) return;
-  if (change.before != nullptr && change.before->shown.state() != v1::INSTANCE_STATE_STARTING) return;
+  if (change.before != nullptr && change.before->shown.state() != v1::INSTANCE_STATE_STARTING &&
+      change.before->shown.state() != v1::INSTANCE_STATE_CRITICAL)
+    return;
   const auto found = services_.find(ServiceNameOf(change.after->shown));
   if (found == services_.end()) return;
   Service& service = found->second;

@@ -23,7 +23,7 @@ class CheckWitnesses {
       : loop_(loop), catalog_(catalog), runs_(runs), longest_delay_(longest_delay) {}
 
   // `member` runs the checks, as in CheckRuns. `done` may be called at once.
-  void Search(const v1::Instance& failed, raft::NodeId member, Done done);
+  void Search(const v1::Instance& failed, const std::string& check, raft::NodeId member, Done done);
   // True if a new instance has turned healthy during the latest failures. It outweighs every search.
   bool HasNewcomer(const ServiceName& name) const;
 
@@ -35,6 +35,7 @@ class CheckWitnesses {
   struct Round {
     ServiceName name;
     raft::NodeId member;
+    int check;  // its position, because ids may differ between siblings
     std::vector<Done> waiting = {};
     std::vector<CatalogInstancePtr> unasked = {};
     size_t needed = 1;
@@ -53,7 +54,7 @@ class CheckWitnesses {
     bool has_newcomer = false;
   };
 
-  void Begin(const ServiceName& name, raft::NodeId member, const std::string& failed_id);
+  void Begin(const ServiceName& name, raft::NodeId member, int check, const std::string& failed_id);
   void Ask(const std::shared_ptr<Round>& round, size_t count);
   void End(Round& round);
 

@@ -16,6 +16,8 @@ namespace {
 constexpr absl::Duration kTick = absl::Seconds(1);
 // The first run of a check that is new to this member begins within this time.
 constexpr absl::Duration kFirstRunWithin = absl::Seconds(1);
+// Another member may have run a check until this long ago.
+constexpr absl::Duration kTakeOverWithin = absl::Seconds(10);
 // Of the interval, to both sides.
 constexpr double kJitter = 0.1;
 
@@ -205,7 +207,7 @@ void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* wa
     running = goes_on ? same->second : std::make_shared<Running>();
     auto target = std::make_shared<ProbeTarget>(TargetOfCheck(instance, check));
     target->is_silent = goes_on && running->target->is_silent;
-    if (!goes_on) running->passed_at = kernel_.loop().Now();
+    if (!goes_on) running->passed_at = kernel_.loop().Now() - IntervalOf(check) - kTakeOverWithin;
     running->target = std::move(target);
     running->fingerprint = fingerprint;
     const bool same_interval = running->interval == IntervalOf(check);
@@ -274,6 +276,7 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
 void HealthService::Decide(const std::string& key, const std::shared_ptr<Running>& running,
                            ProbeResult result) {
   const absl::Duration now = kernel_.loop().Now();
+  if (!result.unreachable()) running->is_confirmed = false;
   if (storage::IsHealthy(result.state)) {
     running->passed_at = now;
   } else {
@@ -302,7 +305,9 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
     return Report(watched->second, running, TimeForReturns(watched->second, *running));
   // Doubting every run would double the cost of dead instances. A blind member must still notice a recovery.
   const bool is_change = RecordedResult(watched->second, check.id(), /*needs_port=*/false).state != *decided;
-  if (is_change || (now - was_blind_at_ < absl::Minutes(1) && now - running->doubted_at > absl::Minutes(1)))
+  if (!is_change) SeekLateWitness(watched->second, *running);
+  if (is_change || !running->is_confirmed ||
+      (now - was_blind_at_ < absl::Minutes(1) && now - running->doubted_at > absl::Minutes(1)))
     Doubt(key, running, is_change);
 }
 

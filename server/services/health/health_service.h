@@ -97,13 +97,14 @@ class HealthService final : private RegistryService::Observer, private SystemLis
     bool proposing = false;
     std::unique_ptr<Timer> timer;
 
-    absl::Duration passed_at;  // the last time, or when this member began
+    absl::Duration passed_at;  // the last time; an estimate until this member has seen it
     absl::Duration doubted_at = -absl::InfiniteDuration();
     raft::NodeId helper;           // It runs the check, because this member cannot reach the instance.
     bool is_blind = false;         // This member has failed again since the helper took over.
     bool tries_again = false;      // Such a run is under way.
     bool is_doubted = false;       // A failure awaits its confirmation.
     bool was_unreachable = false;  // in the last failed run
+    bool is_confirmed = false;     // A second member has been asked since the last answer.
     std::unique_ptr<Timer> last_chance;
   };
   struct Watched {
@@ -166,6 +167,8 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   void AskSecond(const std::string& key, const std::shared_ptr<Running>& running, size_t skipped,
                  std::function<void()> done);
   void ReportDoubted(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration hold);
+  // Ends the hold of an instance that still fails, if its siblings turn out to live.
+  void SeekLateWitness(const Watched& watched, const Running& running);
   void TryAgain(const std::shared_ptr<Running>& running);
   // Returns the time that the siblings of a held instance need to return too, or 0.
   absl::Duration TimeForReturns(const Watched& watched, const Running& running) const;

@@ -35,30 +35,43 @@ std::string RecordKeyOf(const v1::Instance& instance) {
   return storage::InstanceKeyOf({instance.namespace_(), instance.service(), instance.id()});
 }
 
+uint64_t OwnPlace(uint64_t place, const v1::Instance& instance) {
+  const std::string key = RecordKeyOf(instance);
+  return XXH3_64bits_withSeed(key.data(), key.size(), place);
+}
+
 }  // namespace
 
+void TakenAddresses::Remember(Place place, Place own) {
+  taken_at_[place] = {kernel_.loop().Now(), own};
+  arrivals_.emplace_back(place, kernel_.loop().Now());
+}
+
 void TakenAddresses::OnChanged(const InstanceChanged& change) {
+  const v1::Instance& before =
+      change.before != nullptr ? change.before->shown : v1::Instance::default_instance();
+  const auto former_places = PlacesOf(before);
   if (ShowsFailure(change.before.get())) {
-    for (const Place place : PlacesOf(change.before->shown))
-      failed_.erase({place, RecordKeyOf(change.before->shown)});
+    for (const Place place : former_places) {
+      failed_.erase({place, RecordKeyOf(before)});
+      // It may only be cut off. Its return then takes no address from those that share its port.
+      if (change.after == nullptr) Remember(OwnPlace(place, before), 0);
+    }
   }
   if (change.after == nullptr) return;
   const v1::Instance& instance = change.after->shown;
-  const bool arrives = change.before == nullptr || change.before->shown.address() != instance.address();
-  const bool has_failed = ShowsFailure(change.after.get());
-  if (!arrives && !has_failed) return;
   for (const Place place : PlacesOf(instance)) {
-    if (arrives) {
-      arrivals_.emplace_back(place, taken_at_[place] = kernel_.loop().Now());
+    if (std::ranges::count(former_places, place) > 0) {
+      if (ShowsFailure(change.after.get())) failed_.emplace(place, RecordKeyOf(instance));
+    } else if (const Place own = OwnPlace(place, instance); !taken_at_.contains(own)) {
+      Remember(place, own);
       for (auto old = failed_.lower_bound({place, ""}); old != failed_.end() && old->first == place;
            old = failed_.erase(old))
         Note(old->second, /*is_known_to_all=*/true);
-    } else {
-      failed_.emplace(place, RecordKeyOf(instance));
     }
   }
   // The leader asks nobody about an expiry that may not wait.
-  if (!arrives && instance.expired() && !change.before->shown.expired() && kernel_.leader() == kernel_.self())
+  if (instance.expired() && !before.expired() && kernel_.leader() == kernel_.self())
     NoteIfTaken(instance, absl::Seconds(instance.ttl_s()));
   ProposeSoon();
 }
@@ -79,7 +92,7 @@ void TakenAddresses::Tick() {
   const absl::Duration now = kernel_.loop().Now();
   for (; !arrivals_.empty() && now - arrivals_.front().second > kArrivalMemory; arrivals_.pop_front()) {
     const auto found = taken_at_.find(arrivals_.front().first);
-    if (found != taken_at_.end() && now - found->second > kArrivalMemory) taken_at_.erase(found);
+    if (found != taken_at_.end() && now - found->second.at > kArrivalMemory) taken_at_.erase(found);
   }
   std::erase_if(taken_, [now](const auto& taken) { return taken.second.until < now; });
   ProposeSoon();
@@ -90,7 +103,8 @@ bool TakenAddresses::NoteIfTaken(const v1::Instance& instance, absl::Duration si
   if (arrivals_.empty() || arrivals_.back().second <= since) return false;
   const bool is_taken = std::ranges::any_of(PlacesOf(instance), [&](Place place) {
     const auto found = taken_at_.find(place);
-    return found != taken_at_.end() && found->second > since;
+    return found != taken_at_.end() && found->second.at > since &&
+           found->second.own != OwnPlace(place, instance);
   });
   if (is_taken) Note(RecordKeyOf(instance), /*is_known_to_all=*/false);
   return is_taken;

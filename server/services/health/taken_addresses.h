@@ -35,19 +35,24 @@ class TakenAddresses {
 
  private:
   using Place = uint64_t;  // a hash of the namespace, the address, the port and its transport
+  struct Arrival {
+    absl::Duration at;
+    Place own;  // a hash of the place and the name of its instance
+  };
   struct Taken {
     internal::InstanceKey key;
     absl::Duration until;
     bool is_known_to_all;  // Only the leader acts then.
   };
 
+  void Remember(Place place, Place own);
   void Note(const std::string& record_key, bool is_known_to_all);
   void ProposeSoon();
   void Propose();
 
   MemberKernel& kernel_;
   RegistryService& registry_;
-  absl::flat_hash_map<Place, absl::Duration> taken_at_;
+  absl::flat_hash_map<Place, Arrival> taken_at_;  // also has `own` of failed instances that were removed
   std::deque<std::pair<Place, absl::Duration>> arrivals_;  // the oldest first
   absl::btree_set<std::pair<Place, std::string>> failed_;  // with the keys of their records
   std::map<std::string, Taken> taken_;

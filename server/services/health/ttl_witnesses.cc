@@ -110,8 +110,9 @@ void TtlWitnesses::Refresh(const ServiceName& name, Service& service) const {
 }
 
 bool TtlWitnesses::IsDead(const Life& life, const CatalogInstance& instance, const Times& times) {
-  // A checkpoint in the log is rounded up, so this is never too early.
-  const absl::Duration lived_at = times.deadline - times.ttl;
+  // A new leader knows only the last checkpoint, and the first one comes after two fifths of the TTL.
+  const absl::Duration lived_at =
+      times.seen_at != kNever ? times.seen_at : times.deadline - times.ttl * 7 / 5 - absl::Seconds(2);
   const bool is_replaced =
       life.of_newest.granted_at > lived_at + absl::Seconds(1) && life.of_newest.seen_at > MissedAt(times);
   return addresses_.NoteIfTaken(instance.shown, clock_->counted() - lived_at) || is_replaced ||
@@ -167,6 +168,9 @@ void TtlWitnesses::Review() {
       const bool is_due = times.has_value() && times->deadline <= clock_->counted();
       const bool waits = is_due && !IsDead(service.life, *due.instance, *times) &&
                          (due.waits_with_fleet || Waits(service, *times));
+      // Prepare the hold in time, because the lessor asks nobody at the end of the delay.
+      if (waits && clock_->counted() > times->deadline + longest_delay_ - absl::Seconds(2))
+        Waits(service, *times);
       if (waits && service.life.of_any > MissedAt(*times)) ++awaited_;
       if (is_due && !waits) clock_->Reconsider(id);
       each = waits ? std::next(each) : service.due.erase(each);

@@ -21,6 +21,7 @@ const CatalogInstance* HealthService::InstanceOf(const Watched& watched) const {
 void HealthService::Doubt(const std::string& key, const std::shared_ptr<Running>& running, bool is_change) {
   if (running->proposing || std::exchange(running->is_doubted, true)) return;
   running->doubted_at = kernel_.loop().Now();
+  running->is_confirmed = true;
   struct Answers {
     int missing = 2;
     absl::Duration hold;
@@ -33,7 +34,7 @@ void HealthService::Doubt(const std::string& key, const std::shared_ptr<Running>
   };
   const CatalogInstance* instance = InstanceOf(watched_.at(key));
   if (is_change && MayHold() && instance != nullptr && IsListedOnMerit(*instance)) {
-    check_witnesses_.Search(instance->shown, running->helper, on_answer);
+    check_witnesses_.Search(instance->shown, running->target->check.id(), running->helper, on_answer);
   } else {
     on_answer();
   }
@@ -82,6 +83,21 @@ void HealthService::ReportDoubted(const std::string& key, const std::shared_ptr<
     });
   });
   Report(watched, running, hold + absl::Seconds(1));
+}
+
+void HealthService::SeekLateWitness(const Watched& watched, const Running& running) {
+  const CatalogInstance* instance = InstanceOf(watched);
+  if (instance == nullptr || !instance->shown.held() || !MayHold()) return;
+  const CatalogService& service = *registry_.catalog().Find(watched.name_space, watched.service);
+  if (service.healthy == service.held) return;
+  check_witnesses_.Search(instance->shown, running.target->check.id(), running.helper,
+                          [this, key = watched.Key()](absl::Duration hold) {
+                            if (hold != absl::ZeroDuration()) return;
+                            internal::RegistryCommand command;
+                            *command.mutable_expect_failures()->mutable_key() = key;
+                            registry_.pacer().Propose(kernel_.own(), std::move(command),
+                                                      [](storage::Result&&) {});
+                          });
 }
 
 void HealthService::TryAgain(const std::shared_ptr<Running>& running) {

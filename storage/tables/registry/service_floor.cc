@@ -1,6 +1,7 @@
 #include "storage/tables/registry/service_floor.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 #include <vector>
 
@@ -65,12 +66,17 @@ bool IsDecidedByHand(const InstanceRecord& record) {
 
 using KeyedInstances = std::vector<std::pair<std::string, InstanceRecord>>;
 
-KeyedInstances HeldInstances(const std::string& prefix, TableTxn* txn) {
+constexpr size_t kAllHolds = std::numeric_limits<size_t>::max();
+
+// An entry that rewrites more instances could block the members until an election.
+size_t MostHoldsAtOnce(const TableTxn& txn) { return txn.level() >= Level::kFairGuards ? 10'000 : kAllHolds; }
+
+KeyedInstances HeldInstances(const std::string& prefix, TableTxn* txn, size_t most = kAllHolds) {
   KeyedInstances held;
-  txn->Visit(Space::kSystem, prefix, [&held](std::string_view key, const TableValue& value) {
+  txn->Visit(Space::kSystem, prefix, [&](std::string_view key, const TableValue& value) {
     InstanceRecord record = ParseInstanceRecord(value);
     if (record.held() != kNone) held.emplace_back(key, std::move(record));
-    return true;
+    return held.size() < most;
   });
   return held;
 }
@@ -152,7 +158,9 @@ ServiceFloor::ServiceFloor(std::string_view instance_key, TableTxn* txn)
 }
 
 void ServiceFloor::Expect(ServiceCount::Expected expected, uint32_t seconds) {
-  if (!last_resort_ || seconds == 0) return;
+  if (!last_resort_) return;
+  has_witness_ = seconds == 0;
+  if (has_witness_) return Finish();
   count_ = stored_.has_value() ? *stored_ : Count();
   const uint32_t may_follow = expected == ServiceCount::FAILURES ? count_.healthy() : count_.held();
   if (count_.instances() < kFewestInstances || may_follow == 0 || count_.expects() == expected) return;
@@ -211,8 +219,8 @@ void ServiceFloor::Replace(const InstanceRecord* before, InstanceRecord* after) 
 }
 
 void ServiceFloor::DecideLastResort(const InstanceRecord* before, InstanceRecord* after) {
-  has_newcomer_ = IsTrulyHealthy(*after) &&
-                  (before == nullptr || TrueState(*before) == cairn::v1::INSTANCE_STATE_STARTING);
+  has_witness_ = IsTrulyHealthy(*after) &&
+                 (before == nullptr || (!IsHealthy(TrueState(*before)) && before->held() == kNone));
   if (before == nullptr) return;
   const bool fails_now = !IsDecidedByHand(*before) && IsTrulyHealthy(*before) && HasFailed(*after);
   // A drain or a deregistration of the last healthy instance must not bring dead instances back.
@@ -235,6 +243,7 @@ void ServiceFloor::DecideLastResort(const InstanceRecord* before, InstanceRecord
 
 void ServiceFloor::HoldRecentFailures() {
   for (const std::string& key : InstancesWithFailure(InstancePrefix(name_space_, service_), txn_)) {
+    if (count_.held() >= MostHoldsAtOnce(*txn_)) return;
     const std::optional<cairn::internal::LastResortRecord> failure = FindFailure(key, txn_);
     const std::optional<TableValue> value = txn_->Get(Space::kSystem, key);
     if (!failure.has_value() || !value.has_value()) continue;
@@ -262,8 +271,10 @@ void ServiceFloor::LimitHolds() {
 }
 
 void ServiceFloor::Release(bool keeps_silent) {
-  uint32_t kept = 0;
-  for (auto& [key, record] : HeldInstances(InstancePrefix(name_space_, service_), txn_)) {
+  const size_t most = last_resort_ ? MostHoldsAtOnce(*txn_) : kAllHolds;
+  // The rest follows when the count's lease ends.
+  uint32_t kept = count_.held() - static_cast<uint32_t>(std::min<size_t>(count_.held(), most));
+  for (auto& [key, record] : HeldInstances(InstancePrefix(name_space_, service_), txn_, most)) {
     if (keeps_silent && IsOnlySilent(record)) {
       ++kept;
       if (txn_->level() >= Level::kFairGuards)
@@ -278,17 +289,18 @@ void ServiceFloor::Release(bool keeps_silent) {
 void ServiceFloor::Finish() {
   if (!counts_ || (!is_counted_ && !stored_.has_value())) return;
   if (!is_counted_) count_ = *stored_;
-  if (lost_last_healthy_ && count_.held() < count_.instances()) HoldRecentFailures();
-  // Expected failures may not have begun yet. A new instance shows that members can see life.
+  // An instance that failed before the expected ones had a witness, so it is dead.
+  if (lost_last_healthy_ && count_.expects() != ServiceCount::FAILURES) HoldRecentFailures();
+  // Expected failures may not have begun yet.
   const bool needs_time =
       count_.expects() == ServiceCount::FAILURES
-          ? !has_newcomer_ && count_.instances() >= kFewestInstances && (count_.held() > 0 || !Holds())
+          ? !has_witness_ && count_.instances() >= kFewestInstances && (count_.held() > 0 || !Holds())
           : count_.held() > 0;
   int64_t lease = last_resort_ && needs_time && !Below() ? release_lease_ : 0;
   if (lease == 0) count_.clear_expects();
   if (count_.held() > 0 && !Below() && lease == 0) {
     Release(/*keeps_silent=*/returned_ttl_s_ > 0);
-    if (count_.held() > 0) lease = txn_->GrantLease(returned_ttl_s_);
+    if (count_.held() > 0) lease = txn_->GrantLease(std::max(returned_ttl_s_, 1U));
   }
   const std::string key = ServiceCountKeyOf(name_space_, service_);
   if (Equal(count_, {}) && !HasInstances()) {

@@ -59,7 +59,8 @@ class ServiceFloor {
   void Replace(const cairn::internal::InstanceRecord* before, cairn::internal::InstanceRecord* after);
   // After it has been written: begins or ends the holds of the other instances.
   void Finish();
-  // Instead of Replace() and Finish(). It does not extend a time of the same kind.
+  // Instead of Replace() and Finish(). It does not extend a time of the same kind. 0 seconds end a time of
+  // failures.
   void Expect(cairn::internal::ServiceCount::Expected expected, uint32_t seconds);
 
   // Whether failures of the service are held back.
@@ -79,7 +80,7 @@ class ServiceFloor {
   const std::string_view instance_key_;
   bool counts_ = false;  // there is a plan
   bool last_resort_ = false;
-  bool has_newcomer_ = false;       // This change makes an instance healthy for the first time.
+  bool has_witness_ = false;        // This change shows life of an instance that was not held.
   bool lost_last_healthy_ = false;  // by this change, and through a failure
   uint32_t returned_ttl_s_ = 0;     // Not 0 if this change brings a held instance back from an expired TTL.
   int64_t release_lease_ = 0;       // Not 0 during a slow release.

@@ -13,8 +13,8 @@ COUNT = 30
 
 
 def metric(member, name):
-    page = ConsulApi(member.endpoint).ask("GET", "metrics", base="/").body
-    return sum(prometheus.parse(page.decode())[name].values())
+    page = ConsulApi(member.endpoint).ask("GET", "metrics", base="/").text
+    return sum(prometheus.parse(page)[name].values())
 
 
 def test_another_member_takes_over_and_doctor_names_the_blind_one(server, cli):

@@ -250,3 +250,11 @@ def test_a_host_name_comes_with_its_address_and_a_tag_may_have_dots(dns, registr
     assert [record[3:] for record in answers] == [["CNAME", "localhost."], ["A", "127.0.0.1"]]
     assert dig(port, "v1.0.2.named.service.cairn")[0] == []
     assert dig(port, "localhost")[1] == "REFUSED"
+
+
+def test_a_host_name_in_the_own_domain_is_followed_once(dns, registry, registry_api):
+    register(registry, registry_api, "real", 7)
+    register(registry, registry_api, "alias", 1, address="real.service.cairn")
+    register(registry, registry_api, "circle", 1, address="circle.service.cairn")
+    assert dig(dns.dns_ports[0], "alias.service.cairn")[0][1][3:] == ["A", "10.0.0.7"]
+    assert len(dig(dns.dns_ports[0], "circle.service.cairn")[0]) == 1

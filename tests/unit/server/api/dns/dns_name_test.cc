@@ -92,7 +92,7 @@ TEST(DnsNameTest, WhatHasNamesBelowItExists) {
 }
 
 TEST(DnsNameTest, WhatCannotBeThereIsUnknown) {
-  for (const char* name : {"web.cairn", "a._b.c.service.cairn", "zz.addr.cairn", "7f00001.addr.cairn",
+  for (const char* name : {"web.cairn", "a.b._c.service.cairn", "zz.addr.cairn", "7f00001.addr.cairn",
                            "x.7f000001.addr.cairn", "web.services.cairn"}) {
     EXPECT_EQ(Parse(name).kind, Kind::kUnknown) << name;
   }

@@ -21,18 +21,23 @@ TEST(HostAddressesTest, AnAddressOutlastsTheNameServersButNotItsName) {
       });
   const auto count_after_lookup = [&] {
     now += absl::Minutes(1);
-    EXPECT_EQ(hosts.Find("db"), nullptr);
+    hosts.Refresh("db", "shop");
     io.run_one();
-    const HostAddresses::Addresses* found = hosts.Find("db");
-    return found == nullptr ? -1 : std::ssize(*found);
+    EXPECT_TRUE(hosts.Find("db").is_current);
+    return std::ssize(hosts.Find("db").addresses);
   };
   EXPECT_EQ(count_after_lookup(), 1);
+  now += absl::Seconds(6);
+  EXPECT_FALSE(hosts.Find("db").is_current);
   *error = boost::asio::error::host_not_found_try_again;
   EXPECT_EQ(count_after_lookup(), 1);
   *error = boost::asio::error::host_not_found;
   EXPECT_EQ(count_after_lookup(), 0);
 
-  for (size_t i = 0; i < 2 * HostAddresses::kMostHosts; ++i) hosts.Find(std::to_string(i));
+  for (size_t i = 0; i < 2 * HostAddresses::kMostHosts; ++i) hosts.Refresh(std::to_string(i), "large");
+  hosts.Refresh("other", "small");
+  for (int lookup = 0; lookup < 3; ++lookup) io.run_one();
+  EXPECT_TRUE(hosts.Find("other").is_current) << "one service takes only two lookups";
   EXPECT_EQ(hosts.size(), HostAddresses::kMostHosts);
 }
 
