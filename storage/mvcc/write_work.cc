@@ -12,7 +12,7 @@ using etcdserverpb::TxnRequest;
 
 // The unit of work is a visited key. This much takes about half of the default election timeout.
 constexpr uint64_t kMostReadingWork = 8'000'000;
-constexpr uint64_t kBytesPerUnitOfWork = 32;
+constexpr uint64_t kBytesPerUnitOfWork = 16;
 constexpr uint64_t kKeyCost = 3;        // of returning a key without its value
 constexpr uint64_t kSortCost = 10;      // of sorting a key that is returned
 constexpr uint64_t kPairOverhead = 32;  // bytes in an answer

@@ -133,13 +133,13 @@ def test_a_joining_member_costs_a_client_with_several_addresses_no_call(server, 
             observer.start()
             status = cluster.caller(1).Maintenance.Status
             wait_until(lambda: status().header.revision >= 2, PATIENCE_SECONDS, "the first keys at the observer")
-            time.sleep(1)  # Calls wait in a member's first second.
+            time.sleep(1)  # allowed-sleep: calls wait in a member's first second
             both = f"ipv4:{observer.endpoint},{voter.endpoint}"
             with Caller(both, options=[("grpc.lb_policy_name", policy)]) as client:
                 for count in range(1, 30):
                     client.KV.Put(key=b"k")
                     assert client.KV.Range(key=b"k", serializable=True).kvs[0].version == count
-                    time.sleep(0.02)  # The client connects again meanwhile.
+                    time.sleep(0.02)  # allowed-sleep: the client connects again meanwhile
                 assert ask_http(observer.endpoint, "GET", "/livez")[0] == 200
             link.limit = float("inf")
             wait_until(lambda: cluster.caller(1).KV.Range(key=b"k").count, PATIENCE_SECONDS, "a read at the observer")

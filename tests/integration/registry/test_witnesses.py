@@ -38,7 +38,7 @@ def test_a_service_that_is_cut_off_stays_whole_until_its_addresses_are_taken(reg
     register(registry, "web", range(1, 6))
     for first in range(1, 6):
         listed(registry, beating=range(first, 6))
-        time.sleep(0.1)  # Their TTLs end one after another.
+        time.sleep(0.1)  # allowed-sleep: their TTLs must end one after another
     counts = set()
 
     def all_are_held():

@@ -39,7 +39,7 @@ def test_little_history_beside_much_data_survives_elections(server):
         revisions = [put(b"small") for _ in range(20)]
         for leader in range(3):
             cluster.lead_from(leader)
-            time.sleep(1.2)  # The guard looks every second.
+            time.sleep(1.2)  # allowed-sleep: the guard looks every second, and must do nothing
         assert outcome(cluster.root.KV.Range, key=b"small", revision=revisions[0]) == OK
 
 

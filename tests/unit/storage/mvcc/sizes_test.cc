@@ -68,10 +68,10 @@ TEST_F(StoreSizesTest, OnlyAWriteThatReadsVeryMuchIsRefusedAndItsLogEntryKeepsIt
 TEST_F(StoreSizesTest, TheBytesOfValuesCount) {
   const std::string value(1'000'000, 'v');
   for (int i = 0; i < 10; ++i) Do(absl::StrCat("put {key: 'k/", i, "' value: '", value, "'}"));
-  EXPECT_FALSE(ReadsTooMuch(27, ""));
-  EXPECT_TRUE(ReadsTooMuch(28, ""));
-  EXPECT_FALSE(ReadsTooMuch(28, "limit: 5"));
-  EXPECT_FALSE(ReadsTooMuch(28, "keys_only: true"));
+  EXPECT_FALSE(ReadsTooMuch(14, ""));
+  EXPECT_TRUE(ReadsTooMuch(15, ""));
+  EXPECT_FALSE(ReadsTooMuch(15, "limit: 5"));
+  EXPECT_FALSE(ReadsTooMuch(15, "keys_only: true"));
   const WriteWork work =
       store().WorkOf(CommandFromText("txn {success {request_put {key: 'k/1' ignore_value: true}} failure "
                                      "{request_delete_range {key: 'k' range_end: 'l'}}}"));
