@@ -10,6 +10,8 @@
 namespace cairn::server {
 namespace {
 
+constexpr absl::Duration kReadingLasts = absl::Seconds(5);
+
 // A review visits every instance of its services, so the pause grows with their number.
 absl::Duration PauseBetweenReviews(size_t instances) {
   return std::max(absl::Milliseconds(100), absl::Microseconds(10) * static_cast<int64_t>(instances));
@@ -136,7 +138,11 @@ bool TtlWitnesses::IsDead(storage::LeaseId id) {
   const std::optional<Times> times = clock_->TimesOf(id);
   if (instance == nullptr || !times.has_value()) return false;
   auto& [name, service] = *services_.try_emplace(ServiceNameOf(instance->shown)).first;
-  Refresh(name, service);
+  // A witness stays one, so many deaths share a reading. Times of an earlier term cannot be compared.
+  const bool has_witness =
+      kernel_.loop().Now() - service.life.read_at < std::min(kReadingLasts, clock_->counted()) &&
+      service.life.of_enough > MissedAt(*times);
+  if (!has_witness) Refresh(name, service);
   if (timer_ == nullptr) ReviewAfter(PauseBetweenReviews(0));
   if (IsDead(service.life, *instance, *times)) return true;
   service.due[id] = {instance};
@@ -180,7 +186,7 @@ void TtlWitnesses::Review() {
   std::erase_if(services_, [now = kernel_.loop().Now()](const auto& each) {
     const Service& service = each.second;
     return service.due.empty() && !service.proposes_hold &&
-           now > std::max(service.is_held_until, service.life.read_at + absl::Seconds(1));
+           now > std::max(service.is_held_until, service.life.read_at + kReadingLasts);
   });
   services_.empty() ? timer_.reset() : ReviewAfter(PauseBetweenReviews(instances));
 }
