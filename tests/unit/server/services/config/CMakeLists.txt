@@ -11,6 +11,7 @@ cairn_test(config_service_test
     config_levels_test.cc
     config_service_test.cc
     config_watches_test.cc
+    dry_run_test.cc
     rollout_clock_test.cc
     rollout_guards_test.cc
     rollout_reports_test.cc
