@@ -1,5 +1,7 @@
 #include "client/config_client.h"
 
+#include "common/refused_part.h"
+
 namespace cairn::client {
 namespace {
 
@@ -14,11 +16,16 @@ template <typename Request, typename Response>
 absl::StatusOr<Response> ConfigClient::Call(CallKind kind, Method<Request, Response> method,
                                             const Request& request) {
   Response response;
+  std::string refused;
   absl::Status status = client_.Run(kind, [&](grpc::ClientContext& context, const Endpoint& endpoint) {
     response.Clear();
-    return (endpoint.config().*method)(&context, request, &response);
+    grpc::Status answer = (endpoint.config().*method)(&context, request, &response);
+    const auto& trailers = context.GetServerTrailingMetadata();
+    const auto part = trailers.find(kRefusedPart);
+    refused = part == trailers.end() ? "" : std::string(part->second.data(), part->second.size());
+    return answer;
   });
-  if (!status.ok()) return status;
+  if (!status.ok()) return refused.empty() ? status : Refusing(refused, status);
   return response;
 }
 

@@ -28,6 +28,13 @@ class Lifetime {
     };
   }
 
+  // For a callback that must also answer after its owner is gone. It is true until the lifetime ends.
+  struct Token {
+    explicit operator bool() const { return *alive; }
+    std::shared_ptr<const bool> alive;
+  };
+  Token token() const { return {alive_}; }
+
  private:
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

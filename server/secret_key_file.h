@@ -13,7 +13,7 @@
 #include "common/lifetime.h"
 #include "common/worker_pool.h"
 #include "server/loop/asio_loop.h"
-#include "server/services/config/secret_keys.h"
+#include "server/services/config/secrets/secret_keys.h"
 #include "server/telemetry/log.h"
 
 namespace cairn::server {

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/formats/conflict_marks.h"
 #include "common/formats/document.h"
 #include "common/formats/env_reader.h"
 #include "common/formats/json_reader.h"
@@ -271,6 +272,9 @@ bool HasTypes(FileFormat format) { return format == FileFormat::kYaml || format 
 
 absl::StatusOr<ConfigItems> ReadDocument(std::string_view text, FileFormat format,
                                          std::map<std::string, int>* lines) {
+  if (format == FileFormat::kProperties) {
+    if (absl::Status merged = formats::CheckNoConflictMark(text); !merged.ok()) return merged;
+  }
   const absl::StatusOr<Node> root = ReadTree(text, format);
   if (!root.ok()) return root.status();
   Flattener flattener(format);

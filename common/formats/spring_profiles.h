@@ -4,6 +4,7 @@
 #ifndef CAIRN_COMMON_FORMATS_SPRING_PROFILES_H_
 #define CAIRN_COMMON_FORMATS_SPRING_PROFILES_H_
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <map>
@@ -24,6 +25,12 @@ inline constexpr char kDefaultProfile[] = "default";
 inline constexpr std::array<std::string_view, 3> kSpringFiles = {"application.properties", "application.yml",
                                                                  "application.yaml"};
 
+// The same files for the profile `default`. They apply only to a request that names this profile.
+inline constexpr std::array<std::string_view, 3> kDefaultProfileFiles = {
+    "application-default.properties", "application-default.yml", "application-default.yaml"};
+inline bool IsSpringFile(std::string_view key) {
+  return std::ranges::count(kSpringFiles, key) + std::ranges::count(kDefaultProfileFiles, key) > 0;
+}
 // An item whose key begins with this character is only a plain file, and no property.
 inline constexpr char kPlainFileMark = '/';
 

@@ -12,6 +12,16 @@
 
 namespace cairn::storage {
 
+constexpr char kDiskFullPayload[] = "cairn/disk-full";
+
+absl::Status DiskFullError(const std::string& message) {
+  absl::Status status = absl::ResourceExhaustedError(message);
+  status.SetPayload(kDiskFullPayload, {});
+  return status;
+}
+
+bool IsDiskFull(const absl::Status& status) { return status.GetPayload(kDiskFullPayload).has_value(); }
+
 absl::Status ErrnoStatus(int error, std::string_view doing, std::string_view path) {
   const std::string message =
       absl::StrCat(std::string(doing), " ", std::string(path), ": ", std::strerror(error));
@@ -26,7 +36,7 @@ absl::Status ErrnoStatus(int error, std::string_view doing, std::string_view pat
       return absl::PermissionDeniedError(message);
     case ENOSPC:
     case EDQUOT:
-      return absl::ResourceExhaustedError(message);
+      return DiskFullError(message);
     default:
       return absl::InternalError(message);
   }

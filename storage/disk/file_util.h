@@ -14,6 +14,10 @@
 
 namespace cairn::storage {
 
+// RESOURCE_EXHAUSTED with a payload, which tells a full disk of this host from a member's refusal.
+absl::Status DiskFullError(const std::string& message);
+bool IsDiskFull(const absl::Status& status);
+
 // From errno: NOT_FOUND, ALREADY_EXISTS, PERMISSION_DENIED, RESOURCE_EXHAUSTED for a full disk, else
 // INTERNAL.
 absl::Status ErrnoStatus(int error, std::string_view doing, std::string_view path);

@@ -47,7 +47,9 @@ def test_a_configuration_is_created_changed_rolled_back_and_deleted(console, cal
     fields = {"Configuration": name, "Key": "limits", "Format": "yaml", "Value": Document("a: 1\nb: 2\nc: 3")}
     console.act("New configuration", fields)
     console.expect("The first release", "The draft can be published.")
-    assert console.act("Publish", {"Comment": "first"}) == f"cairn config publish {name} draft --comment first"
+    revision = calls.post("/v1/config/draft", namespace=name)["draft"]["revision"]
+    command = f"cairn config publish {name} draft --draft-revision {revision} --comment first"
+    assert console.act("Publish", {"Comment": "first"}) == command
 
     console.click("limits")
     console.act("Edit", {"Value": Document("a: 1\nb: 20\nc: 3\nd: 4")})
@@ -96,6 +98,27 @@ def test_edits_that_the_user_has_not_seen_are_not_published(console, calls):
     console.click("Publish")
     console.expect("ben has changed the draft", within="dialog")
     assert calls.post("/v1/config/describe", namespace=name)["summary"]["release"] == "0"
+
+
+def test_a_rollback_names_rotated_secrets_and_keeps_them(console, calls):
+    name = "rotated/prod/shop"
+    for value in ("old", "new"):
+        items = [{"key": "password", "value": value, "secret": True}, {"key": "port", "value": value}]
+        calls.post("/v1/config/publish", namespace=name, edit={"set": items})
+    console.open("config", namespace=name)
+    console.click("Roll back")
+    console.expect("have changed since release 1: password", within="dialog")
+    console.click("Cancel")
+    assert console.act("Roll back", confirm=name).endswith("--keep-secrets")
+    assert calls.items(name) == {"password": "new", "port": "old"}
+
+
+def test_a_step_keeps_all_values_of_a_label(console, calls):
+    name = "hosts/prod/shop"
+    calls.post("/v1/config/edit-draft", namespace=name, edit={"set": [{"key": "port"}]})
+    console.open("draft", namespace=name)
+    console.act("Roll out in steps", {"Steps": "label:host=a, label:host=b, 50%"})
+    console.expect("label:host=a, 50% | label:host=b, 50%")
 
 
 def test_a_rollout_shows_live_counts_and_is_completed(console, calls, watch):

@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/services/config/config_service.h"
+#include "server/services/config/service/config_service.h"
 #include "tests/simulation/client.h"
 #include "tests/simulation/config_history.h"
 #include "tests/simulation/config_watcher.h"

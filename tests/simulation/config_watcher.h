@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "proto/cairn/v1/config.pb.h"
-#include "server/services/config/config_service.h"
+#include "server/services/config/service/config_service.h"
 #include "tests/simulation/config_history.h"
 #include "tests/simulation/member.h"
 #include "tests/simulation/scheduler.h"

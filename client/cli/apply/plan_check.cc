@@ -9,12 +9,14 @@
 #include "client/cli/config/config_text.h"
 #include "client/terminal/text.h"
 #include "common/message_text.h"
+#include "common/refused_part.h"
 
 namespace cairn::client::apply {
 namespace {
 
-// A member names an item as "item db.port …", and a place in a schema as "…: [db][port]: …".
-std::string PlaceOfFault(const DeclaredConfig& declared, const std::string& message) {
+// Older members say only in their text what they refuse. They name an item as "item db.port …", and a place
+// in a schema as "…: [db][port]: …".
+std::string PlaceInText(const DeclaredConfig& declared, const std::string& message) {
   if (message.starts_with("the schema ") && !declared.schema_place.empty()) return declared.schema_place;
   std::string path;
   if (const size_t begin = message.find("schema: ["); begin != std::string::npos) {
@@ -29,6 +31,16 @@ std::string PlaceOfFault(const DeclaredConfig& declared, const std::string& mess
       place = item_place;
   }
   return place;
+}
+
+std::string PlaceOfFault(const DeclaredConfig& declared, const absl::Status& refusal) {
+  const std::optional<std::string> part = RefusedPart(refusal);
+  if (!part.has_value()) return PlaceInText(declared, std::string(refusal.message()));
+  if (*part == kSchemaPart && !declared.schema_place.empty()) return declared.schema_place;
+  for (const auto& [key, place] : declared.item_places) {
+    if (*part == kItemPart + key) return place;
+  }
+  return declared.place;
 }
 
 bool IsAboutFiles(const absl::Status& status) {
@@ -147,7 +159,7 @@ class PlanChecker {
       return CheckItems(edit, step);
     }
     if (IsAboutFiles(answer.status()) || absl::IsPermissionDenied(answer.status())) {
-      step->Refuse(PlaceOfFault(*step->declared, message), MessageText(message));
+      step->Refuse(PlaceOfFault(*step->declared, answer.status()), MessageText(message));
       return absl::OkStatus();
     }
     if (!answer.ok()) return answer.status();

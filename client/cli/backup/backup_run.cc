@@ -10,15 +10,11 @@
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "client/error.h"
+#include "storage/disk/file_util.h"
 
 namespace cairn::client {
 
 absl::Duration SteadyTime() { return absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch()); }
-
-bool IsDiskFull(const absl::Status& status) {
-  return absl::StrContains(status.message(), std::generic_category().message(ENOSPC)) ||
-         absl::StrContains(status.message(), std::generic_category().message(EDQUOT));
-}
 
 // A clock that jumps ahead must not make every file look old.
 absl::Time BackupRun::OldestKept() const {
@@ -71,7 +67,7 @@ void Trouble::Set(const absl::Status& status) {
   }
   if (!is_news && SteadyTime() - noted_at_ < absl::Minutes(1)) return;
   noted_at_ = SteadyTime();
-  const std::string step = IsDiskFull(status)
+  const std::string step = storage::IsDiskFull(status)
                                ? "make room on the disk, or start the backup again with a shorter --keep, "
                                  "which deletes the older files safely"
                                : NextStep(status);

@@ -27,8 +27,6 @@ namespace cairn::client {
 // The time since an arbitrary origin. Setting the clock does not change it.
 absl::Duration SteadyTime();
 
-bool IsDiskFull(const absl::Status& status);
-
 // Returns `text` as UTF-8, within the limit of ReportBackupRequest::place.
 std::string FitPlaceOfBackup(const std::string& text);
 absl::Status SendReport(Client& client, const v1::ReportBackupRequest& request);

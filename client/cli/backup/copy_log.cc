@@ -13,6 +13,7 @@
 #include "client/cli/backup/log_call.h"
 #include "client/error.h"
 #include "client/terminal/text.h"
+#include "storage/disk/file_util.h"
 #include "storage/recovery/backup_retention.h"
 #include "storage/recovery/log_segments.h"
 #include "storage/recovery/replaced_clusters.h"
@@ -110,7 +111,7 @@ class ChainWriter {
         break;
       }
       trouble_.Set(status);
-      if (IsDiskFull(status) && FreeExpiredLog()) {
+      if (storage::IsDiskFull(status) && FreeExpiredLog()) {
         EndChain(absl::ResourceExhaustedError("the disk was full, and the log was older than --keep"));
         break;
       }

@@ -15,6 +15,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/replace_file.h"
+#include "storage/disk/file_util.h"
 
 namespace cairn::client {
 namespace {
@@ -31,7 +32,7 @@ SnapshotFile::SnapshotFile(const std::string& path) : path_(FileBehind(path)), p
 
 absl::Status SnapshotFile::Fail(const char* doing, int error) const {
   const std::string message = absl::StrCat("cannot ", doing, " ", part_.name(), ": ", std::strerror(error));
-  if (error == ENOSPC || error == EDQUOT) return absl::ResourceExhaustedError(message);
+  if (error == ENOSPC || error == EDQUOT) return storage::DiskFullError(message);
   if (error == EACCES || error == EROFS) return absl::PermissionDeniedError(message);
   if (error == ENOENT) return absl::NotFoundError(message);
   return absl::InternalError(message);

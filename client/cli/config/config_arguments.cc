@@ -162,7 +162,8 @@ int FailPublication(Session& session, const PublicationArguments& arguments, con
   request.set_from(*base);
   request.set_withhold_secrets(true);
   const auto response = config.Diff(request);
-  if (!response.ok()) return code;  // that release is no longer kept
+  if (!response.ok()) return code;                  // that release is no longer kept
+  if (response->diff().to() == *base) return code;  // The draft has changed, and not the release.
   if (session.json()) {
     session.err() << Json{{"diff", ToJson(response->diff())}}.dump() << '\n';
     return code;

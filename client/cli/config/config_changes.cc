@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
@@ -105,6 +106,24 @@ absl::StatusOr<std::string> ValueToSet(Session& session, const SetArguments& arg
   return value;
 }
 
+// A command that fails in a pipe, or before a redirection, leaves no input. Scripts may rely on that for
+// plain text.
+absl::Status CheckEmptyInput(Session& session, const SetArguments& arguments, const v1::ConfigItem& item) {
+  const auto is_blank = [](const std::string& text) { return absl::StripAsciiWhitespace(text).empty(); };
+  if (arguments.file.empty() || !is_blank(item.value())) return absl::OkStatus();
+  const absl::StatusOr<v1::ConfigItem> now = ItemNow(session, arguments);
+  if (!now.ok()) return now.status();
+  const std::string cause =
+      (arguments.file == "-" ? "standard input" : Printable(arguments.file)) + " is empty";
+  constexpr char kIfMeant[] = ". If you mean that, pass \"\" as the value";
+  if (now->format() > v1::CONFIG_FORMAT_TEXT && (now->secret() || !is_blank(now->value()))) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(cause, ", and would erase the document ", Printable(item.key()), kIfMeant));
+  }
+  session.Note(absl::StrCat("warning: ", cause, ", so ", Printable(item.key()), " becomes empty", kIfMeant));
+  return absl::OkStatus();
+}
+
 int Set(Session& session, const SetArguments& arguments) {
   if (arguments.secret && arguments.has_value) {
     return session.FailUsage(absl::InvalidArgumentError(
@@ -155,6 +174,8 @@ int Set(Session& session, const SetArguments& arguments) {
   // As when the command that should have written it has failed.
   if (*is_secret && item->value().empty())
     return session.FailUsage(absl::InvalidArgumentError("the secret is empty: give it a value"));
+  if (absl::Status meant = CheckEmptyInput(session, arguments, *item); !meant.ok())
+    return session.Fail(meant);
   return ApplyEdit(session, arguments.edit, edit);
 }
 

@@ -12,6 +12,7 @@
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/publish_requests.h"
 #include "client/cli/config/stored_items.h"
 #include "client/config_client.h"
 #include "client/terminal/runs.h"
@@ -74,7 +75,8 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
   }
   session.out() << "draft " << Printable(draft.draft()) << " of " << Printable(draft.namespace_())
                 << ", on top of release " << draft.base() << ", edited " << TimeText(draft.time_ms())
-                << " UTC by " << (draft.author().empty() ? "-" : Printable(draft.author())) << '\n';
+                << " UTC by " << (draft.author().empty() ? "-" : Printable(draft.author())) << ", revision "
+                << draft.revision() << '\n';
   if (arguments.items) {
     PrintItems(session.out(), {response->items().begin(), response->items().end()});
     return kExitOk;
@@ -169,6 +171,7 @@ void AddDraft(CLI::App& config, Action* action) {
 struct PublishArguments {
   PublicationArguments publication;
   std::string draft = kDefaultDraft;
+  int64_t draft_revision = 0;
 };
 
 int Publish(Session& session, const PublishArguments& arguments) {
@@ -178,7 +181,8 @@ int Publish(Session& session, const PublishArguments& arguments) {
   v1::PublishRequest request;
   FillIn(arguments.publication, &request);
   request.set_draft(arguments.draft);
-  const auto response = ConfigClient(session.client()).Publish(request);
+  request.set_draft_revision(arguments.draft_revision);
+  const auto response = PublishDraft(session, request);
   return response.ok() ? PrintPublished(session, *response, arguments.publication.dry_run)
                        : FailPublication(session, arguments.publication, arguments.draft, response.status());
 }
@@ -196,12 +200,14 @@ void AddPublish(CLI::App& config, Action* action) {
   AddConfigNamespace(*command, &arguments->publication.name_space);
   command->add_option("draft", arguments->draft, "Name of the draft")->capture_default_str();
   AddPublication(*command, &arguments->publication);
+  AddDraftRevision(*command, &arguments->draft_revision);
   Runs(command, action, arguments, Publish);
 }
 
 struct RollbackArguments {
   PublicationArguments publication;
   uint64_t to = 0;
+  SecretChoice secrets;
 };
 
 int Rollback(Session& session, const RollbackArguments& arguments) {
@@ -211,7 +217,7 @@ int Rollback(Session& session, const RollbackArguments& arguments) {
   v1::RollbackRequest request;
   FillIn(arguments.publication, &request);
   request.set_to(arguments.to);
-  const auto response = ConfigClient(session.client()).Rollback(request);
+  const auto response = RollBack(session, request, arguments.secrets, arguments.publication.yes);
   return response.ok() ? PrintPublished(session, *response, arguments.publication.dry_run)
                        : FailPublication(session, arguments.publication, "", response.status());
 }
@@ -228,6 +234,7 @@ void AddRollback(CLI::App& config, Action* action) {
   AddConfigNamespace(*command, &arguments->publication.name_space);
   command->add_option("release", arguments->to, "The release to go back to")->required()->check(IsPositive());
   AddPublication(*command, &arguments->publication);
+  AddSecretChoice(*command, &arguments->secrets);
   Runs(command, action, arguments, Rollback);
 }
 

@@ -8,6 +8,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/publish_requests.h"
 #include "client/cli/config/rollout_options.h"
 #include "client/cli/config/rollout_watch.h"
 #include "client/config_client.h"
@@ -63,7 +64,9 @@ void AddRolloutWatch(CLI::App& rollout, Action* action) {
 struct StartArguments {
   PublicationArguments publication;
   std::string draft = "draft";
+  int64_t draft_revision = 0;
   uint64_t to = 0;
+  SecretChoice secrets;
   RolloutOptions options;
   bool watch = false;
 };
@@ -79,20 +82,20 @@ int Start(Session& session, const StartArguments& arguments) {
   if (absl::Status confirmed = ConfirmForce(session, arguments.publication); !confirmed.ok()) {
     return session.Fail(confirmed);
   }
-  ConfigClient config(session.client());
   absl::StatusOr<v1::PublishResponse> response;
   if (arguments.to != 0) {
     v1::RollbackRequest request;
     FillIn(arguments.publication, &request);
     request.set_to(arguments.to);
     *request.mutable_rollout() = *std::move(plan);
-    response = config.Rollback(request);
+    response = RollBack(session, request, arguments.secrets, arguments.publication.yes);
   } else {
     v1::PublishRequest request;
     FillIn(arguments.publication, &request);
     request.set_draft(arguments.draft);
     *request.mutable_rollout() = *std::move(plan);
-    response = config.Publish(request);
+    request.set_draft_revision(arguments.draft_revision);
+    response = PublishDraft(session, request);
   }
   if (!response.ok()) {
     return FailPublication(session, arguments.publication, arguments.to != 0 ? "" : arguments.draft,
@@ -112,7 +115,8 @@ void AddStart(CLI::App& rollout, Action* action) {
   command->footer(
       "A step: label:KEY=VALUE, zone:ZONE, cidr:NETWORK, 10%, joined by commas (all of them hold) and | "
       "(or).\n"
-      "It also selects whom the steps before it select. Clients without an id are never selected.\n"
+      "Of several zones, networks or values of one label, a client needs only one.\n"
+      "A step also selects whom the steps before it select. Clients without an id are never selected.\n"
       "With --bake, the steps are 10% and 50% unless you give some, and a step of 100% follows. Unless you "
       "give\n"
       "other limits, one rejection or more than 10% of lost clients then abort the rollout.\n\n"
@@ -131,6 +135,10 @@ void AddStart(CLI::App& rollout, Action* action) {
   command->add_option("--to", arguments->to, "Instead of a draft: what this release had")
       ->check(IsPositive())
       ->excludes(draft);
+  AddDraftRevision(*command, &arguments->draft_revision)->excludes("--to");
+  AddSecretChoice(*command, &arguments->secrets);
+  for (const char* choice : {"--keep-secrets", "--restore-secrets"})
+    command->get_option(choice)->needs("--to");
   command->add_option("--step", arguments->options.steps, "Whom a step selects; once for each step")
       ->allow_extra_args(false);
   command->add_option("--bake", arguments->options.bake,

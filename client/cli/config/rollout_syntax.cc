@@ -1,6 +1,8 @@
 #include "client/cli/config/rollout_syntax.h"
 
 #include <map>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -17,11 +19,36 @@ absl::Status BadCondition(std::string_view condition) {
                    "': write label:KEY=VALUE, zone:ZONE, cidr:NETWORK or a percentage such as 10%"));
 }
 
-absl::Status AddCondition(std::string_view text, v1::RolloutSelector* selector) {
+using LabelValues = std::map<std::string, std::set<std::string>>;
+
+// A selector has one value for each label, so further values become further selectors.
+absl::Status AddSelectors(const v1::RolloutSelector& shared, const LabelValues& labels,
+                          v1::RolloutStep* step) {
+  constexpr size_t kMostSelectors = 16;  // as in RolloutStep
+  std::vector<v1::RolloutSelector> selectors = {shared};
+  for (const auto& [key, values] : labels) {
+    if (selectors.size() * values.size() > kMostSelectors) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("a step can have ", kMostSelectors,
+                       " combinations of labels: use several steps, or give these clients one label"));
+    }
+    for (const v1::RolloutSelector& each : std::exchange(selectors, {})) {
+      for (const std::string& value : values) (*selectors.emplace_back(each).mutable_labels())[key] = value;
+    }
+  }
+  step->mutable_selectors()->Add(selectors.begin(), selectors.end());
+  return absl::OkStatus();
+}
+
+absl::Status AddCondition(std::string_view text, v1::RolloutSelector* selector, LabelValues* labels) {
   if (!text.empty() && text.back() == '%') {
     double percent = 0;
-    if (selector->has_percent() ||
-        !absl::SimpleAtod(absl::string_view(text.data(), text.size() - 1), &percent) || !(percent >= 0) ||
+    if (selector->has_percent()) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "condition '", std::string(text),
+          "': this is a second percentage. Give each a step of its own, as in --step 10% --step 50%"));
+    }
+    if (!absl::SimpleAtod(absl::string_view(text.data(), text.size() - 1), &percent) || !(percent >= 0) ||
         percent > 100) {
       return BadCondition(text);
     }
@@ -38,7 +65,7 @@ absl::Status AddCondition(std::string_view text, v1::RolloutSelector* selector) 
     selector->add_cidrs(rest);
   } else if (const size_t equals = rest.find('=');
              kind == "label" && equals != std::string::npos && equals > 0) {
-    (*selector->mutable_labels())[rest.substr(0, equals)] = rest.substr(equals + 1);
+    (*labels)[rest.substr(0, equals)].insert(rest.substr(equals + 1));
   } else {
     return BadCondition(text);
   }
@@ -51,12 +78,15 @@ absl::StatusOr<v1::RolloutStep> ParseStep(std::string_view text) {
   v1::RolloutStep step;
   for (const absl::string_view alternative :
        absl::StrSplit(absl::string_view(text.data(), text.size()), '|')) {
-    v1::RolloutSelector* selector = step.add_selectors();
+    v1::RolloutSelector selector;
+    LabelValues labels;
     for (const absl::string_view condition : absl::StrSplit(alternative, ',')) {
-      if (absl::Status added = AddCondition({condition.data(), condition.size()}, selector); !added.ok()) {
+      if (absl::Status added = AddCondition({condition.data(), condition.size()}, &selector, &labels);
+          !added.ok()) {
         return added;
       }
     }
+    if (absl::Status added = AddSelectors(selector, labels, &step); !added.ok()) return added;
   }
   return step;
 }

@@ -5,7 +5,7 @@
 //   zone:north,10%                a tenth of those in zone north
 //   cidr:10.1.0.0/16|zone:south   those of that network, and those of zone south
 //
-// Of labels all must hold; of networks and of zones one of those named.
+// Of several zones, networks or values of one label, a client needs only one.
 //
 // Thread safety: free functions.
 #ifndef CAIRN_CLIENT_CLI_CONFIG_ROLLOUT_SYNTAX_H_

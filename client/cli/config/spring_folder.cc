@@ -141,16 +141,14 @@ class FolderPlanner {
   }
 
   void PlaceWholeFile(const SearchedFile& file) {
-    // The environment `default` holds for every profile, so it would spread a developer's settings.
-    if (file.stem.ends_with("-default")) {
-      return plan_.warnings.push_back(absl::StrCat(file.path,
-                                                   " is left out: move its properties into a document with "
-                                                   "spring.config.activate.on-profile: default"));
-    }
     std::vector<std::string> places;
     for (const NameReading& reading : ReadingsOf(file)) {
-      const std::string& profile = reading.profile.empty() ? file.profile : reading.profile;
-      plan_.placements.push_back({file.path, profile, reading.application, file.key});
+      // The environment `default` holds for every profile, so the profile of that name has keys of its own.
+      const bool is_default = reading.profile == formats::kDefaultProfile;
+      const std::string& profile = reading.profile.empty() || is_default ? file.profile : reading.profile;
+      std::string key = file.key;
+      if (is_default) key.insert(key.find('.'), "-default");
+      plan_.placements.push_back({file.path, profile, reading.application, key});
       places.push_back(absl::StrCat(profile, "/", reading.application));
     }
     if (places.size() > 1) {
@@ -162,7 +160,7 @@ class FolderPlanner {
 
   const bool guesses_;
   std::vector<SearchedFile> files_;
-  std::set<std::string> profiles_;
+  std::set<std::string> profiles_ = {formats::kDefaultProfile};
   std::set<std::string> stems_;
   std::set<std::string> unsearched_;  // folders that have a warning
   SpringFolderPlan plan_;

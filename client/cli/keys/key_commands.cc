@@ -50,6 +50,10 @@ int Put(Session& session, const PutArguments& arguments) {
   } else if (!arguments.ignore_value) {
     absl::StatusOr<std::string> value = ReadInput(session, "-", kValueBytes);
     if (!value.ok()) return session.FailUsage(value.status());
+    if (value->empty())
+      session.Note(
+          "warning: standard input is empty, so the value becomes empty. If you mean that, pass \"\" as the "
+          "value");
     request.set_value(*std::move(value));
   }
   if (!arguments.lease.empty()) request.set_lease(static_cast<int64_t>(*ParseId(arguments.lease)));

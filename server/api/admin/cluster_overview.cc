@@ -23,9 +23,8 @@ absl::StatusOr<v1::GetOverviewResponse> AnswerOf(const OverviewAnswers& answers,
   return absl::UnavailableError("its answer does not parse");
 }
 
-// MemberQueries tells this case from a silent member only by its text.
 bool RunsOlderBuild(const absl::Status& answer) {
-  return absl::StrContains(answer.message(), "an older version");
+  return answer.GetPayload(kUnknownQueryPayload).has_value();
 }
 
 void TakeAnswer(v1::GetOverviewResponse answer, const OverviewAnswers& times, MemberFacts* facts,

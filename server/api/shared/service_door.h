@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/lifetime.h"
+#include "common/refused_part.h"
 #include "google/protobuf/message_lite.h"
 #include "proto/parse.h"
 #include "server/core/kernel/client_status.h"
@@ -25,6 +26,7 @@
 namespace cairn::server {
 
 inline void Fail(rpc::Call& call, const absl::Status& status) {
+  if (const auto part = RefusedPart(status)) call.AddTrailer(kRefusedPart, *part);
   const absl::string_view text = status.message();
   call.Finish(static_cast<GrpcCode>(status.code()), {text.data(), text.size()});
 }

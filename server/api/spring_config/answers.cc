@@ -2,12 +2,14 @@
 
 #include <xxhash.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "common/formats/line_files.h"
+#include "common/formats/spring_profiles.h"
 #include "common/formats/tree_builder.h"
 #include "common/formats/tree_files.h"
 #include "common/message_text.h"
@@ -79,6 +81,33 @@ absl::StatusOr<HttpResponse> MergedAnswer(const ConfigRequest& request, std::vec
   return JsonDocument(formats::WriteCompact(*root) + '\n');
 }
 
+// Moves the files of the profile `default` into sources of their own, which rank as that profile does.
+void SplitOffDefaultProfile(const ConfigRequest& request, std::vector<ParsedSource>* sources) {
+  const auto stays = [](const v1::ConfigItem& item) {
+    return item.format() <= v1::CONFIG_FORMAT_TEXT ||
+           std::ranges::count(formats::kDefaultProfileFiles, std::string_view(item.key())) == 0;
+  };
+  const std::string suffix = absl::StrCat("-", formats::kDefaultProfile);
+  std::vector<ParsedSource> added;
+  for (ParsedSource& source : *sources) {
+    auto& items = *source.config.mutable_items();
+    if (std::all_of(items.begin(), items.end(), stays)) continue;
+    added.push_back(
+        {{source.name.name_space, source.name.shown + suffix, source.name.file_stem + suffix}, {}});
+    v1::GetConfigResponse& files = added.back().config;
+    files.set_version(source.config.version());
+    for (v1::ConfigItem& item : std::exchange(items, {})) {
+      const bool is_moved = !stays(item);
+      if (is_moved) item.mutable_key()->erase(item.key().find(suffix), suffix.size());
+      (is_moved ? files.add_items() : items.Add())->Swap(&item);
+    }
+  }
+  if (std::ranges::count(request.profiles, formats::kDefaultProfile) == 0) return;
+  const auto place = std::ranges::find_if(
+      *sources, [](const ParsedSource& each) { return !each.name.beats_default_profile; });
+  sources->insert(place, added.begin(), added.end());
+}
+
 absl::StatusOr<ReadSources> ReadProperties(const ConfigRequest& request,
                                            const std::vector<ParsedSource>& sources) {
   const bool is_merged = request.form != ConfigRequest::Form::kEnvironment;
@@ -126,6 +155,7 @@ absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,
           absl::StrCat("this member cannot read ", source.name.name_space, ": use another"));
     }
   }
+  SplitOffDefaultProfile(request, &parsed);
   if (request.form == ConfigRequest::Form::kPlainFile) return PlainFileAnswer(request, parsed);
   absl::StatusOr<ReadSources> read = ReadProperties(request, parsed);
   if (!read.ok()) return read.status();

@@ -145,10 +145,13 @@ std::vector<SourceName> SourcesOf(const ConfigRequest& request) {
   for (const std::string& profile : profiles) {
     // Spring ranks a source above local files of a profile only if the source's name contains "-PROFILE".
     const std::string suffix = profile == formats::kDefaultProfile ? "" : "-" + profile;
+    const bool is_later = std::ranges::find(request.profiles, profile) >
+                          std::ranges::find(request.profiles, formats::kDefaultProfile);
     for (const std::string& application : applications) {
       const std::string name_space = absl::StrCat(request.tenant, "/", profile, "/", application);
       if (CheckConfigNamespace(name_space).ok())
-        sources.push_back({name_space, absl::StrCat("cairn:", name_space, suffix), application + suffix});
+        sources.push_back(
+            {name_space, absl::StrCat("cairn:", name_space, suffix), application + suffix, is_later});
     }
   }
   return sources;

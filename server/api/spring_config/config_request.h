@@ -47,6 +47,7 @@ struct SourceName {
   std::string name_space;
   std::string shown;      // the name of the property source
   std::string file_stem;  // of the Config Server's files with these properties, such as "shop-prod"
+  bool beats_default_profile = false;  // The request names its profile after `default`.
 };
 
 // The strongest source comes first. A name that no namespace can have gives no source.

@@ -44,6 +44,9 @@ enum class QueryKind : uint32_t {
   kCheckResult = 20,  // an internal.RemoteRun; nothing
 };
 
+// The status payload of an answer from a member that does not know the kind, as older builds do.
+inline constexpr char kUnknownQueryPayload[] = "cairn/unknown-query";
+
 class MemberQueries {
  public:
   virtual ~MemberQueries() = default;

@@ -41,7 +41,9 @@ void PeerQueries::OnAnswer(raft::NodeId from, PeerQueryAnswer answer) {
   const auto call = calls_.find(answer.call_id);
   if (call == calls_.end() || call->second.member != from) return;
   if (!answer.known) {
-    return Fail(answer.call_id, absl::UnavailableError("it does not know such questions: an older version?"));
+    absl::Status unknown = absl::UnavailableError("it does not know such questions: an older version?");
+    unknown.SetPayload(kUnknownQueryPayload, {});
+    return Fail(answer.call_id, unknown);
   }
   Done done = std::move(call->second.done);
   calls_.erase(call);

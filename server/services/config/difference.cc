@@ -68,6 +68,21 @@ Candidate Edited(const Candidate& before, const cairn::v1::ConfigEdit& edit) {
   return after;
 }
 
+cairn::v1::ConfigEdit EditBetween(const Candidate& before, const Candidate& after) {
+  cairn::v1::ConfigEdit edit;
+  for (const auto& [key, item] : before.items) {
+    if (after.Find(key) == nullptr) edit.add_remove(item->key());
+  }
+  for (const auto& [key, item] : after.items) {
+    const ConfigItem* former = before.Find(key);
+    if (former == nullptr || !storage::SameItem(*former, *item)) *edit.add_set() = *item;
+  }
+  edit.mutable_parents()->mutable_parents()->Assign(after.parents.begin(), after.parents.end());
+  if (before.schema != after.schema || before.nested_schema != after.nested_schema)
+    edit.set_schema(after.schema);
+  return edit;
+}
+
 void AddDifference(const Candidate& before, const Candidate& after, cairn::v1::ConfigDiff* diff) {
   diff->set_schema_changed(before.schema != after.schema || before.nested_schema != after.nested_schema);
   diff->set_parents_changed(!SameParents(before.parents, after.parents));

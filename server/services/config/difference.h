@@ -32,6 +32,8 @@ Candidate CandidateOf(const ReleaseContent* content);
 // A schema that the edit sets is flat until the caller changes `nested_schema`.
 Candidate Edited(const Candidate& before, const cairn::v1::ConfigEdit& edit);
 
+// Returns the edit that turns `before` into `after`.
+cairn::v1::ConfigEdit EditBetween(const Candidate& before, const Candidate& after);
 bool SameParents(const std::vector<cairn::v1::ConfigParent>& a,
                  const std::vector<cairn::v1::ConfigParent>& b);
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "common/message_text.h"
 #include "common/names/names.h"
+#include "common/refused_part.h"
 #include "common/utf8.h"
 #include "server/services/config/level_refusal.h"
 #include "server/services/config/limits.h"
@@ -41,6 +42,32 @@ bool AreDotsOfKey(const cairn::v1::ConfigItem& item) {
     least = dot + 1;
   }
   return true;
+}
+
+absl::Status CheckFormOfItem(const cairn::v1::ConfigItem& item) {
+  if (item.value().size() > config_limits::kValueBytes) {
+    return Invalid("the value of ", item.key(), " has ", item.value().size(), " bytes: at most ",
+                   config_limits::kValueBytes, " are allowed");
+  }
+  if (item.hidden() && !item.value().empty()) {
+    return Invalid("item ", item.key(), " is hidden and has a value: leave one of them out");
+  }
+  if (item.hidden() && item.secret()) {
+    return Invalid("item ", item.key(), " is hidden and a secret: leave one of them out");
+  }
+  if (item.withheld()) {
+    return Invalid("item ", item.key(),
+                   " is a withheld secret: give it a value, or leave it out of the edit");
+  }
+  if (!AreDotsOfKey(item)) {
+    return Invalid("item ", item.key(),
+                   " has wrong literal_dots: list offsets of dots in the key, ascending");
+  }
+  if (!cairn::v1::ConfigFormat_IsValid(item.format())) {
+    return Invalid("item ", item.key(), " has format ", static_cast<int>(item.format()),
+                   ", which is not known: use TEXT, PROPERTIES, JSON, YAML or TOML");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -136,29 +163,8 @@ absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit) {
   };
   for (const cairn::v1::ConfigItem& item : edit.set()) {
     check_key(item.key());
-    if (!status.ok()) return status;
-    if (item.value().size() > config_limits::kValueBytes) {
-      return Invalid("the value of ", item.key(), " has ", item.value().size(), " bytes: at most ",
-                     config_limits::kValueBytes, " are allowed");
-    }
-    if (item.hidden() && !item.value().empty()) {
-      return Invalid("item ", item.key(), " is hidden and has a value: leave one of them out");
-    }
-    if (item.hidden() && item.secret()) {
-      return Invalid("item ", item.key(), " is hidden and a secret: leave one of them out");
-    }
-    if (item.withheld()) {
-      return Invalid("item ", item.key(),
-                     " is a withheld secret: give it a value, or leave it out of the edit");
-    }
-    if (!AreDotsOfKey(item)) {
-      return Invalid("item ", item.key(),
-                     " has wrong literal_dots: list offsets of dots in the key, ascending");
-    }
-    if (!cairn::v1::ConfigFormat_IsValid(item.format())) {
-      return Invalid("item ", item.key(), " has format ", static_cast<int>(item.format()),
-                     ", which is not known: use TEXT, PROPERTIES, JSON, YAML or TOML");
-    }
+    if (status.ok()) status = CheckFormOfItem(item);
+    if (!status.ok()) return Refusing(kItemPart + item.key().substr(0, config_limits::kKeyBytes), status);
   }
   for (const std::string& key : edit.remove()) check_key(key);
   if (!status.ok()) return status;
@@ -173,7 +179,8 @@ absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit) {
       status = Invalid("parent ", parent.namespace_(), " is named twice");
     }
   }
-  if (status.ok()) status = CheckConfigText("the schema", edit.schema(), config_limits::kSchemaBytes);
+  if (status.ok())
+    status = Refusing(kSchemaPart, CheckConfigText("the schema", edit.schema(), config_limits::kSchemaBytes));
   return status;
 }
 

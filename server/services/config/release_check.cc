@@ -9,13 +9,15 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "common/message_text.h"
+#include "common/refused_part.h"
 #include "nlohmann/json.hpp"
 #include "server/services/config/documents.h"
-#include "server/services/config/exact_number.h"
-#include "server/services/config/json_schema.h"
 #include "server/services/config/level_refusal.h"
-#include "server/services/config/schema_check.h"
-#include "server/services/config/schema_view.h"
+#include "server/services/config/schema/exact_number.h"
+#include "server/services/config/schema/json_schema.h"
+#include "server/services/config/schema/key_parts.h"
+#include "server/services/config/schema/schema_check.h"
+#include "server/services/config/schema/schema_view.h"
 #include "server/services/config/validation.h"
 
 namespace cairn::server {
@@ -89,13 +91,29 @@ void WarnIfUnmatched(const SchemaView& view, const ItemList& items, std::vector<
                          QuotedInMessage((*example)->key())));
 }
 
+// A refusal names the item that holds the first problem. Of two such keys, the longer one is nearer.
+absl::Status CheckView(const JsonSchema& schema, const SchemaView& view, const ItemList& items) {
+  SchemaFaults faults;
+  absl::Status status = CheckDocument(schema, view.document, &faults);
+  if (faults.first_path.empty()) return status;
+  std::string key;
+  for (const ConfigItem* item : items) {
+    std::string path;
+    for (const KeyPart& part : SplitKey(item->key(), kMaxDocumentDepth)) path += part.name + ".";
+    const bool holds_it =
+        faults.first_path.starts_with(path) || faults.first_path.starts_with(item->key() + ".");
+    if (holds_it && item->key().size() > key.size()) key = item->key();
+  }
+  return key.empty() ? status : Refusing(kItemPart + key, status);
+}
+
 absl::Status CheckNested(const ReleaseToCheck& release, std::vector<std::string>* warnings) {
   const SchemaOrStatus schema = ReadSchemaText(release.schema, !release.schema_is_new);
   if (!schema.ok()) return schema.status();
   const absl::StatusOr<SchemaView> view = ViewRelease(**schema, release.items, /*nests=*/true);
   if (!view.ok()) return view.status();
   if (release.schema_is_new) WarnIfUnmatched(*view, release.items, warnings);
-  return CheckDocument(**schema, view->document);
+  return CheckView(**schema, *view, release.items);
 }
 
 // --- Flat schemas ---
@@ -125,13 +143,13 @@ void WarnAboutFlatSchema(const JsonSchema& schema, const ReleaseToCheck& release
 // Returns the keys of the YAML items that break the schema today although they passed it when they were
 // stored.
 std::set<std::string> ItemsReadDifferently(const JsonSchema& schema, const ItemList& accepted) {
-  std::set<std::string> faulty;
+  SchemaFaults faults;
   if (const absl::StatusOr<SchemaView> view = ViewRelease(schema, accepted, /*nests=*/false); view.ok()) {
-    CheckDocument(schema, view->document, &faulty).IgnoreError();
+    CheckDocument(schema, view->document, &faults).IgnoreError();
   }
   std::set<std::string> keys;
   for (const ConfigItem* item : accepted) {
-    if (item->format() == cairn::v1::CONFIG_FORMAT_YAML && faulty.contains(item->key()))
+    if (item->format() == cairn::v1::CONFIG_FORMAT_YAML && faults.names.contains(item->key()))
       keys.insert(item->key());
   }
   return keys;
@@ -147,10 +165,11 @@ absl::Status CheckFlat(const ReleaseToCheck& release, std::vector<std::string>* 
   const bool has_encrypted = std::ranges::any_of(release.items, &ConfigItem::has_ciphertext);
   if (answer.ok() && !has_encrypted) return answer;
   const std::set<std::string> excused = ItemsReadDifferently(**schema, release.accepted);
-  // INVALID_ARGUMENT means that today's readers refuse an item or the schema.
-  if (!absl::IsInvalidArgument(answer) && excused.empty() && !has_encrypted) return answer;
   const absl::StatusOr<SchemaView> view = ViewRelease(**schema, release.items, /*nests=*/false, excused);
-  return view.ok() ? CheckDocument(**schema, view->document) : view.status();
+  absl::Status today = view.ok() ? CheckView(**schema, *view, release.items) : view.status();
+  // INVALID_ARGUMENT means that today's readers refuse an item or the schema.
+  if (absl::IsInvalidArgument(answer) || !excused.empty() || has_encrypted) return today;
+  return Refusing(RefusedPart(today).value_or(kWholeRelease), answer);
 }
 
 }  // namespace
@@ -158,9 +177,9 @@ absl::Status CheckFlat(const ReleaseToCheck& release, std::vector<std::string>* 
 absl::Status CheckEditedDocuments(const cairn::v1::ConfigEdit& edit, storage::Level level) {
   if (absl::Status status = CheckDocuments(edit); !status.ok() || edit.schema().empty()) return status;
   absl::Status nested = ReadSchemaText(edit.schema(), /*is_stored=*/false).status();
-  if (NewSchemasAreNested(level)) return nested;
+  if (NewSchemasAreNested(level)) return Refusing(kSchemaPart, nested);
   absl::Status flat = CheckSchema(edit.schema());
-  if (flat.ok() || !nested.ok()) return flat;
+  if (flat.ok() || !nested.ok()) return Refusing(kSchemaPart, flat);
   return RefuseBelowLevel(absl::StrCat("this schema needs feature level 3. Below it, ", flat.message()));
 }
 

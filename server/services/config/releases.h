@@ -51,14 +51,13 @@ class Releases {
   RecordPtr FreshRecord(const ReleaseName& name) const;
   std::shared_ptr<const ReleaseContent> Content(const ReleaseName& name);
   std::shared_ptr<const ReleaseContent> WithSchema(const ReleaseName& name);
+  std::shared_ptr<const internal::ConfigPart> Part(const std::string& name_space, uint64_t id);
   // To be shown. Empty: it has none, or it cannot be read.
   std::string SchemaOf(const std::string& name_space, const internal::ConfigReleaseRecord& record);
   // Another state took the store's place.
   void Forget();
 
  private:
-  std::shared_ptr<const internal::ConfigPart> Part(const std::string& name_space, uint64_t id);
-
   MemberKernel& kernel_;
   std::map<std::pair<std::string, uint64_t>, RecordPtr> records_;
   size_t records_bytes_ = 0;

@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "re2/re2.h"
-#include "server/services/config/schema_pattern.h"
+#include "server/services/config/schema/schema_pattern.h"
 
 namespace cairn::server {
 

@@ -10,8 +10,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/formats/conflict_marks.h"
 #include "common/formats/several_documents.h"
 #include "common/formats/spring_profiles.h"
+#include "common/refused_part.h"
 #include "common/utf8.h"
 #include "nlohmann/json.hpp"
 #include "re2/re2.h"
@@ -199,8 +201,7 @@ std::string PathOf(const std::vector<std::string>& context) {
 absl::Status CheckSpringConditions(const ConfigItem& item) {
   const bool is_yaml = item.format() == cairn::v1::CONFIG_FORMAT_YAML;
   const bool has_documents = is_yaml || item.format() == cairn::v1::CONFIG_FORMAT_PROPERTIES;
-  if (!has_documents || std::ranges::count(formats::kSpringFiles, std::string_view(item.key())) == 0)
-    return absl::OkStatus();
+  if (!has_documents || !formats::IsSpringFile(item.key())) return absl::OkStatus();
   formats::AliasBudget aliases;
   absl::StatusOr<std::vector<formats::Node>> documents =
       is_yaml ? formats::ReadYamlDocuments(&aliases, item.value(), formats::Source::kItem)
@@ -218,6 +219,11 @@ absl::Status CheckValue(const ConfigItem& item, formats::AliasBudget* aliases) {
       return absl::OkStatus();
     default:
       break;
+  }
+  if (item.format() == cairn::v1::CONFIG_FORMAT_PROPERTIES) {
+    if (const absl::Status merged = formats::CheckNoConflictMark(item.value()); !merged.ok())
+      return absl::InvalidArgumentError(
+          absl::StrCat("item ", item.key(), " is not well formed: ", merged.message()));
   }
   const absl::Status status = ParseDocument(item.format(), item.value(), aliases).status();
   if (status.ok()) return CheckSpringConditions(item);
@@ -244,7 +250,7 @@ absl::Status CheckItem(const ConfigItem& item, formats::AliasBudget* aliases) {
 
 absl::Status CheckWellFormed(const ConfigItem& item) {
   formats::AliasBudget aliases;
-  return CheckItem(item, &aliases);
+  return Refusing(kItemPart + item.key(), CheckItem(item, &aliases));
 }
 
 absl::Status CheckSchema(std::string_view schema) {
@@ -259,7 +265,8 @@ absl::Status CheckSchema(std::string_view schema) {
 absl::Status CheckDocuments(const cairn::v1::ConfigEdit& edit) {
   formats::AliasBudget aliases;
   for (const ConfigItem& item : edit.set()) {
-    if (absl::Status status = CheckItem(item, &aliases); !status.ok()) return status;
+    if (absl::Status status = CheckItem(item, &aliases); !status.ok())
+      return Refusing(kItemPart + item.key(), status);
   }
   return absl::OkStatus();
 }

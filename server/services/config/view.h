@@ -16,7 +16,7 @@
 
 #include "proto/cairn/v1/config.pb.h"
 #include "server/services/config/releases.h"
-#include "server/services/config/secrets.h"
+#include "server/services/config/secrets/secrets.h"
 #include "storage/ports/types.h"
 
 namespace cairn::server {

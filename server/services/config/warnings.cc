@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/config_files/config_documents.h"
+#include "common/formats/conflict_marks.h"
 #include "common/formats/json_reader.h"
 #include "common/formats/several_documents.h"
 #include "common/formats/spring_profiles.h"
@@ -103,6 +104,22 @@ std::string WasInClearWarning(const std::vector<std::string>& keys) {
                       " in clear: stop using that value");
 }
 
+std::vector<std::string> SecretChangeWarnings(const Candidate& before, const Candidate& after) {
+  std::vector<std::string> encrypted, hidden;
+  for (const auto& [key, item] : after.items) {
+    const v1::ConfigItem* former = before.Find(key);
+    if (former == nullptr) continue;
+    if (item->secret() && !former->value().empty()) encrypted.emplace_back(key);
+    if (former->secret() && item->hidden()) hidden.emplace_back(key);
+  }
+  std::vector<std::string> warnings;
+  if (!encrypted.empty()) warnings.push_back(WasInClearWarning(encrypted));
+  if (!hidden.empty())
+    warnings.push_back(
+        absl::StrCat("clients lose these secrets, which are hidden now: ", KeysInMessage(hidden)));
+  return warnings;
+}
+
 std::vector<std::string> SecretValueWarnings(const v1::ConfigEdit& edit) {
   std::vector<std::string> with_placeholder, with_line_end;
   for (const v1::ConfigItem& item : edit.set()) {
@@ -145,12 +162,21 @@ std::vector<std::string> FormatWarnings(const v1::ConfigEdit& edit, const Candid
                        "name its format, as with cairn config set --format")};
 }
 
+std::vector<std::string> ConflictWarnings(const v1::ConfigEdit& edit) {
+  std::vector<std::string> keys;
+  for (const v1::ConfigItem& item : edit.set()) {
+    if (!formats::CheckNoConflictMark(item.value()).ok()) keys.push_back(item.key());
+  }
+  if (keys.empty()) return {};
+  return {"clients get the conflict marks of git in " + KeysInMessage(keys)};
+}
+
 std::vector<std::string> SpringWarnings(const v1::ConfigEdit& edit) {
   ItemsByWarning found;
   formats::AliasBudget aliases;
   for (const v1::ConfigItem& item : edit.set()) {
     if (item.hidden() || item.key().starts_with(formats::kPlainFileMark)) continue;
-    const bool is_file = std::ranges::count(formats::kSpringFiles, std::string_view(item.key())) > 0;
+    const bool is_file = formats::IsSpringFile(item.key());
     const std::string name = is_file ? "" : formats::RelaxedName(item.key());
     // Most items need not be parsed again.
     if (!is_file && !IsWithinName(name, "spring") && item.value().find("{cipher}") == std::string::npos)

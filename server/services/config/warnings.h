@@ -19,6 +19,9 @@ std::string KeysInMessage(const std::vector<std::string>& keys);
 // Returns the warning for keys that become secrets after they have had a plain value.
 std::string WasInClearWarning(const std::vector<std::string>& keys);
 
+// Warns of plain items that become secrets, and of secrets that become hidden items.
+std::vector<std::string> SecretChangeWarnings(const Candidate& before, const Candidate& after);
+
 // Returns warnings about secrets that will not reach a service as their author expects. The edit must have
 // their values.
 std::vector<std::string> SecretValueWarnings(const v1::ConfigEdit& edit);
@@ -26,6 +29,9 @@ std::vector<std::string> SecretValueWarnings(const v1::ConfigEdit& edit);
 // Returns a warning about text that replaces a document, or that is new under a name such as limits.json.
 // `before` is the release that the edit changes.
 std::vector<std::string> FormatWarnings(const v1::ConfigEdit& edit, const Candidate& before);
+
+// Plain text may contain anything, so git's conflict marks in it only get a warning.
+std::vector<std::string> ConflictWarnings(const v1::ConfigEdit& edit);
 
 // Returns one warning for each feature of Spring's Config Server that the edit uses and that cairn lacks. It
 // parses the edit's documents.

@@ -7,7 +7,7 @@
 #include "server/core/kernel/client_status.h"
 #include "server/core/kernel/table_feed.h"
 #include "server/services/config/limits.h"
-#include "server/services/config/secret_reasons.h"
+#include "server/services/config/secrets/secret_reasons.h"
 
 namespace cairn::server {
 

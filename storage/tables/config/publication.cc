@@ -112,6 +112,34 @@ void MoveDependencies(const Dependencies& before, const Dependencies& after, Con
   each(after.namespaces, before.namespaces, [&](const std::string& name) { tables->PutChild(name); });
 }
 
+ClientError CheckParents(std::string_view name_space, const PublicationReads& reads, const Parents& parents) {
+  if (parents.size() > config_limits::kParents) return ClientError::kConfigInvalid;
+  std::set<Pin> seen;
+  std::set<std::string> ancestors;
+  std::deque<ConfigParent> to_see(parents.begin(), parents.end());
+  while (!to_see.empty()) {
+    const ConfigParent parent = std::move(to_see.front());
+    to_see.pop_front();
+    if (parent.namespace_() == name_space) return ClientError::kConfigCycle;
+    if (!seen.emplace(parent.namespace_(), parent.release()).second) continue;
+    ancestors.insert(parent.namespace_());
+    if (ancestors.size() > config_limits::kAncestors) return ClientError::kConfigCycle;
+    const std::optional<ConfigHead> head = reads.head(parent.namespace_());
+    if (parent.release() != 0) {
+      const auto pinned = reads.release(parent.namespace_(), parent.release());
+      if (!head.has_value() || !Keeps(*head, parent.release()) || !pinned.has_value()) {
+        return ClientError::kConfigParentNotFound;
+      }
+      to_see.insert(to_see.end(), pinned->parents().begin(), pinned->parents().end());
+      continue;
+    }
+    if (!head.has_value() || head->oldest() == 0) return ClientError::kConfigParentNotFound;
+    to_see.insert(to_see.end(), head->parents().begin(), head->parents().end());
+    to_see.insert(to_see.end(), head->target_parents().begin(), head->target_parents().end());
+  }
+  return ClientError::kOk;
+}
+
 // All the edits of a publication; owns what it was read into.
 struct Draft {
   ConfigDraftRecord record;
@@ -120,15 +148,35 @@ struct Draft {
 
 class Publisher {
  public:
-  Publisher(const ConfigPublication& publication, int64_t now_ms, ConfigTables* tables)
-      : publication_(publication), now_ms_(now_ms), tables_(tables) {}
+  // Without `tables`, only Prepare() may be called.
+  Publisher(const std::string& name_space, const ConfigPublication& publication,
+            const PublicationReads& reads, int64_t now_ms, ConfigTables* tables)
+      : name_space_(name_space), publication_(publication), reads_(reads), now_ms_(now_ms), tables_(tables) {}
 
   ClientError Run(ConfigResult* result) {
-    head_ = tables_->Head().value_or(ConfigHead());
+    const ClientError error = Prepare(/*drafted=*/nullptr);
+    if (error != ClientError::kOk) return error;
+    if (!unchanged_) {
+      if (HoldsTooMuch()) return ClientError::kConfigHistoryFull;
+      Write();
+    }
+    FillIn(result);
+    return ClientError::kOk;
+  }
+
+  void FillIn(ConfigResult* result) const {
+    result->set_unchanged(unchanged_);
+    *result->mutable_release() = unchanged_ ? base_ : release_;
+    *result->mutable_head() = head_;
+  }
+
+  // Makes the release in memory. If `drafted` is null, a draft is read from the tables.
+  ClientError Prepare(const cairn::v1::ConfigEdit* drafted) {
+    head_ = reads_.head(name_space_).value_or(ConfigHead());
     if (head_.current() != publication_.base()) return ClientError::kConfigConflict;
     if (RolloutRuns(head_) && !publication_.abort_rollout()) return ClientError::kConfigRolloutRunning;
     if (head_.current() != 0) {
-      std::optional<ConfigReleaseRecord> base = tables_->Release(head_.current());
+      std::optional<ConfigReleaseRecord> base = reads_.release(name_space_, head_.current());
       CAIRN_CHECK(base.has_value()) << "the current release is not there";
       base_ = *std::move(base);
     }
@@ -136,7 +184,11 @@ class Publisher {
     ClientError error = ClientError::kOk;
     switch (publication_.content_case()) {
       case ConfigPublication::kDraft:
-        error = TakeDraft();
+        if (drafted != nullptr) {
+          TakeEdit(*drafted);
+        } else {
+          error = TakeDraft();
+        }
         break;
       case ConfigPublication::kEdit:
         TakeEdit(publication_.edit());
@@ -149,25 +201,11 @@ class Publisher {
     }
     if (error != ClientError::kOk) return error;
     if (!SameParents(release_.parents(), base_.parents())) {
-      const ConfigTables& tables = *tables_;
-      const AncestorReads reads{.head = [&](const std::string& name) { return tables.HeadOf(name); },
-                                .release = [&](const std::string& name,
-                                               uint64_t number) { return tables.ReleaseOf(name, number); }};
-      error = CheckParents(tables.name_space(), reads, release_.parents());
+      error = CheckParents(name_space_, reads_, release_.parents());
       if (error != ClientError::kOk) return error;
     }
-    if (error = CheckSize(); error != ClientError::kOk) return error;
-    if (Unchanged()) {
-      result->set_unchanged(true);
-      *result->mutable_release() = base_;
-      *result->mutable_head() = head_;
-      return ClientError::kOk;
-    }
-    if (HoldsTooMuch()) return ClientError::kConfigHistoryFull;
-    Write();
-    *result->mutable_release() = release_;
-    *result->mutable_head() = head_;
-    return ClientError::kOk;
+    unchanged_ = Unchanged();
+    return CheckSize();
   }
 
  private:
@@ -177,8 +215,6 @@ class Publisher {
     release_.set_author(publication_.author());
     release_.set_author_remark(publication_.author_remark());
     release_.set_comment(publication_.comment());
-    release_.set_time_ms(std::max(now_ms_, head_.time_ms()));
-    release_.set_revision(tables_->revision());
     release_.set_forced(publication_.forced());
   }
 
@@ -221,14 +257,13 @@ class Publisher {
   // `schema` nullptr: as it was.
   void Edit(const ConfigEdits& edits, const std::string* schema) {
     const std::vector<ConfigPartRef> base(base_.parts().begin(), base_.parts().end());
-    ConfigParts parts = EditParts(
-        base, edits, release_.number(), [this](uint64_t id) { return tables_->Part(id); },
-        [this](const ConfigPart& part) { return AddPart(part); });
+    ConfigParts parts = EditParts(base, edits, release_.number(), reads_.part,
+                                  [this](const ConfigPart& part) { return AddPart(part); });
     for (ConfigPartRef& ref : parts.refs) *release_.add_parts() = std::move(ref);
     parts_changed_ = parts.changed;
     release_.set_schema_part(base_.schema_part());
     if (schema == nullptr) return;
-    const ConfigPart former = base_.schema_part() == 0 ? ConfigPart() : tables_->Part(base_.schema_part());
+    const ConfigPart former = base_.schema_part() == 0 ? ConfigPart() : reads_.part(base_.schema_part());
     // Commands below level 3 never have nested_schema.
     const bool nested = publication_.nested_schema() && !schema->empty();
     if (*schema == former.schema() && nested == former.nested_schema()) return;
@@ -246,7 +281,7 @@ class Publisher {
   }
 
   ClientError Restore() {
-    const std::optional<ConfigReleaseRecord> from = tables_->Release(publication_.restore());
+    const std::optional<ConfigReleaseRecord> from = reads_.release(name_space_, publication_.restore());
     if (!from.has_value() || !Keeps(head_, from->number())) return ClientError::kConfigReleaseNotFound;
     *release_.mutable_parts() = from->parts();
     *release_.mutable_parents() = from->parents();
@@ -283,6 +318,8 @@ class Publisher {
   // --- Writing.
 
   void Write() {
+    release_.set_time_ms(std::max(now_ms_, head_.time_ms()));
+    release_.set_revision(tables_->revision());
     if (RolloutRuns(head_)) {
       EndRollout(cairn::v1::ROLLOUT_STATE_ABORTED, publication_.author(),
                  "release " + std::to_string(release_.number()) + " was published instead", tables_, &head_);
@@ -338,7 +375,9 @@ class Publisher {
     }
   }
 
+  const std::string& name_space_;
   const ConfigPublication& publication_;
+  const PublicationReads& reads_;
   const int64_t now_ms_;
   ConfigTables* const tables_;
   ConfigHead head_;
@@ -347,6 +386,7 @@ class Publisher {
   Draft draft_;
   std::vector<std::pair<uint64_t, ConfigPart>> new_parts_;
   bool parts_changed_ = false;
+  bool unchanged_ = false;
   size_t items_ = 0;
   size_t bytes_ = 0;
 };
@@ -355,7 +395,19 @@ class Publisher {
 
 ClientError Publish(const ConfigPublication& publication, int64_t now_ms, ConfigTables* tables,
                     ConfigResult* result) {
-  return Publisher(publication, now_ms, tables).Run(result);
+  const PublicationReads reads{std::bind_front(&ConfigTables::HeadOf, tables),
+                               std::bind_front(&ConfigTables::ReleaseOf, tables),
+                               std::bind_front(&ConfigTables::Part, tables)};
+  return Publisher(tables->name_space(), publication, reads, now_ms, tables).Run(result);
+}
+
+ClientError PreviewPublication(const std::string& name_space, const ConfigPublication& publication,
+                               const cairn::v1::ConfigEdit& drafted, const PublicationReads& reads,
+                               ConfigResult* result) {
+  Publisher publisher(name_space, publication, reads, /*now_ms=*/0, /*tables=*/nullptr);
+  const ClientError error = publisher.Prepare(&drafted);
+  if (error == ClientError::kOk) publisher.FillIn(result);
+  return error;
 }
 
 void SetCurrent(const ConfigReleaseRecord& release, ConfigTables* tables, ConfigHead* head) {
@@ -387,34 +439,6 @@ void ForgetParents(ConfigTables* tables, ConfigHead* head) {
   head->clear_parents();
   head->clear_target_parents();
   MoveDependencies(before, {}, tables);
-}
-
-ClientError CheckParents(std::string_view name_space, const AncestorReads& reads, const Parents& parents) {
-  if (parents.size() > config_limits::kParents) return ClientError::kConfigInvalid;
-  std::set<Pin> seen;
-  std::set<std::string> ancestors;
-  std::deque<ConfigParent> to_see(parents.begin(), parents.end());
-  while (!to_see.empty()) {
-    const ConfigParent parent = std::move(to_see.front());
-    to_see.pop_front();
-    if (parent.namespace_() == name_space) return ClientError::kConfigCycle;
-    if (!seen.emplace(parent.namespace_(), parent.release()).second) continue;
-    ancestors.insert(parent.namespace_());
-    if (ancestors.size() > config_limits::kAncestors) return ClientError::kConfigCycle;
-    const std::optional<ConfigHead> head = reads.head(parent.namespace_());
-    if (parent.release() != 0) {
-      const auto pinned = reads.release(parent.namespace_(), parent.release());
-      if (!head.has_value() || !Keeps(*head, parent.release()) || !pinned.has_value()) {
-        return ClientError::kConfigParentNotFound;
-      }
-      to_see.insert(to_see.end(), pinned->parents().begin(), pinned->parents().end());
-      continue;
-    }
-    if (!head.has_value() || head->oldest() == 0) return ClientError::kConfigParentNotFound;
-    to_see.insert(to_see.end(), head->parents().begin(), head->parents().end());
-    to_see.insert(to_see.end(), head->target_parents().begin(), head->target_parents().end());
-  }
-  return ClientError::kOk;
 }
 
 void DropOld(int64_t now_ms, ConfigTables* tables, ConfigHead* head) {

@@ -34,18 +34,20 @@ void SetTarget(const cairn::internal::ConfigReleaseRecord* release, ConfigTables
 // The namespace depends on none any more.
 void ForgetParents(ConfigTables* tables, cairn::internal::ConfigHead* head);
 
-// What is looked up of other namespaces; nullopt: there is none.
-struct AncestorReads {
+// What a publication reads. `part` gives the parts of the namespace's current release.
+struct PublicationReads {
   std::function<std::optional<cairn::internal::ConfigHead>(const std::string& name_space)> head;
   std::function<std::optional<cairn::internal::ConfigReleaseRecord>(const std::string& name_space,
                                                                     uint64_t number)>
       release;
+  std::function<cairn::internal::ConfigPart(uint64_t id)> part;
 };
-
-// Whether these may be parents of `name_space`. kConfigInvalid: too many; kConfigParentNotFound,
-// kConfigCycle.
-ClientError CheckParents(std::string_view name_space, const AncestorReads& reads,
-                         const google::protobuf::RepeatedPtrField<cairn::v1::ConfigParent>& parents);
+// Returns the release that Publish() would make, and writes nothing. `drafted` has the edits of the
+// publication's draft, if it names one. The limit on the history is not checked.
+ClientError PreviewPublication(const std::string& name_space,
+                               const cairn::internal::ConfigPublication& publication,
+                               const cairn::v1::ConfigEdit& drafted, const PublicationReads& reads,
+                               cairn::internal::ConfigResult* result);
 
 // Drops from history what `head` no longer keeps.
 void DropOld(int64_t now_ms, ConfigTables* tables, cairn::internal::ConfigHead* head);

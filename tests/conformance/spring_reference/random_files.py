@@ -90,7 +90,7 @@ class RandomFiles:
         suffixes = ["", *(f"-{profile}" for profile in PROFILES)]
         stems = [name + suffix for name in ["application", *APPLICATIONS] for suffix in suffixes]
         files = {}
-        for stem in self.some(stems, 8):
+        for stem in self.some([*stems, *(f"{name}-default" for name in ["application", *APPLICATIONS])], 10):
             files |= {f"{stem}.{each}": self.text(each) for each in self.some(["yml", "yaml", "properties"], 2)}
         for suffix in self.some(suffixes, 3):
             files[f"log/back{suffix}.xml"] = f"{suffix} {' '.join(self.some(PLACEHOLDERS, 4))} \\${{v0}}\n"
@@ -98,5 +98,5 @@ class RandomFiles:
 
     def names(self):
         """Returns the applications and the profiles of a request."""
-        profiles = ",".join(self.some([*PROFILES, "other"], 3)) if self.random.random() < 0.8 else "default"
+        profiles = ",".join(self.some([*PROFILES, "other", "default"], 3)) if self.random.random() < 0.8 else "default"
         return ",".join(self.some([*APPLICATIONS, "unknown"], 2)), profiles

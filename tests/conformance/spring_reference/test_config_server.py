@@ -127,7 +127,7 @@ def test_the_listed_differences_exist(servers):
     files = {"shop.properties": "a=é\n", "shop-default.yml": "b: 1", "cart.yml": "m: {'[a]': 1}\n---\nm: {'[b]': 2}"}
     servers.load("known", files | {"a.txt": "\\\\${a}"})
     expected, served = (dict(bound(text)) for text in servers.texts("known", "shop/default/known"))
-    assert (expected, served) == ({"b": (1, int), "a": ("Ã©", str)}, {"a": ("é", str)})
+    assert (expected, served) == ({"b": (1, int), "a": ("Ã©", str)}, {"b": (1, int), "a": ("é", str)})
     assert servers.texts("known", "known/cart-x.properties") == ["m[b]: 2", "m[a]: 1\nm[b]: 2\n"]
     assert servers.texts("known", "shop/x/known/a.txt") == ["${a}", "\\${a}"]
     assert [status for status, _ in servers.ask("known", "shop/x/known/cart.yml")] == [200, 404]

@@ -60,13 +60,22 @@ def test_one_bad_file_keeps_all_from_being_published(tenant, load):
     assert namespaces_of(tenant) == []
 
 
+def test_files_of_the_default_profile_reach_only_that_profile(tenant, load):
+    files = {"shop.yml": "{a: shop, b: shop}", "application-default.properties": "a=shared\nb=shared"}
+    assert "warning" not in load(files | {"shop-default.yml": "a: laptop", "shop-prod.yml": "a: prod"}).stderr
+    assert tenant.json("shop-default.json") == {"a": "laptop", "b": "shared"}
+    assert tenant.json("shop-prod.json") == {"a": "prod", "b": "shop"}
+    assert tenant.json("shop-prod,default.json") == {"a": "laptop", "b": "shared"}
+    assert tenant.json("shop-default,prod.json") == {"a": "prod", "b": "shared"}
+
+
 def test_what_cannot_be_served_is_named(tenant, load, tmp_path, tmp_path_factory):
     outside = tmp_path_factory.mktemp("outside") / "secret"
     outside.write_text("secret")
     (tmp_path / "link.txt").symlink_to(outside)
-    files = {"shop-default.yml": "a: 1", "keys.jks": b"\xfe\xed", "large.txt": "x" * (2 << 20), "sub/cart.yml": "a: 1"}
+    files = {"keys.jks": b"\xfe\xed", "large.txt": "x" * (2 << 20), "sub/cart.yml": "a: 1"}
     said = load(files | {"shop.yml": "key: '{cipher}00'"}).stderr
-    for words in ("link.txt", "shop-default.yml", "keys.jks", "large.txt", "--search-paths", "encrypt.key"):
+    for words in ("link.txt", "keys.jks", "large.txt", "--search-paths", "encrypt.key"):
         assert words in said
     assert tenant.json("shop-default.json") == {"key": "{cipher}00"}
     assert tenant.ask("shop/default/main/link.txt")[0] == 404

@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "server/services/config/config_service.h"
+#include "server/services/config/service/config_service.h"
 #include "tests/unit/server/api/etcd/local_kernel.h"
 
 namespace cairn::server {

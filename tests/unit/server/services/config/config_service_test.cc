@@ -1,4 +1,4 @@
-#include "server/services/config/config_service.h"
+#include "server/services/config/service/config_service.h"
 
 #include <cstdint>
 #include <memory>

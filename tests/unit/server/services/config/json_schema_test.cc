@@ -1,4 +1,4 @@
-#include "server/services/config/json_schema.h"
+#include "server/services/config/schema/json_schema.h"
 
 #include <string>
 #include <utility>
@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/services/config/exact_number.h"
-#include "server/services/config/schema_check.h"
+#include "server/services/config/schema/exact_number.h"
+#include "server/services/config/schema/schema_check.h"
 
 namespace cairn::server {
 namespace {

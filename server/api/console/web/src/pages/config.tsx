@@ -1,18 +1,18 @@
 // One configuration: its items with their origins, its drafts and its history.
 import { useState } from "preact/hooks";
-import { AUTHOR, config, type Description, diffOf, type Item, type Release, type Seen, WITHHOLD } from "../api/config";
+import { AUTHOR, config, type Description, type Item, type Release, type Seen, WITHHOLD } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
 import { useMay } from "../api/rights";
 import { cairn } from "../command";
 import { lastWord, plural, time } from "../format";
 import { go, href, hrefWith, type Params } from "../route";
 import { Action } from "../ui/action";
-import { ConfigDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
 import { type Column, Pager, Table } from "../ui/table";
 import { Clients, clientsVerdict, Rejections, RevealReasons } from "./config_clients";
 import { ExportAction, ImportAction } from "./config_files";
-import { COMMENT, configCrumbs, DRAFT, endRollout, MASK, SetItemAction, valueLine } from "./config_parts";
+import { configCrumbs, DRAFT, endRollout, MASK, SetItemAction, valueLine } from "./config_parts";
+import { RollbackAction } from "./config_rollback";
 import { editItem } from "./draft_edits";
 
 const HISTORY_ROWS = 10;
@@ -120,38 +120,6 @@ function ItemPanel({ namespace, item, seen }: { namespace: string; item: Item; s
         )}
       </div>
     </Panel>
-  );
-}
-
-function Changes(request: { namespace: string; from: string; to: string }) {
-  const query = useQuery([request], () => diffOf(request), ONCE);
-  return <Loaded query={query}>{(diff) => <ConfigDiff diff={diff} />}</Loaded>;
-}
-
-function RollbackAction({ namespace, to, base }: { namespace: string; to: string; base: string }) {
-  return (
-    <Action
-      label="Roll back"
-      needs={[{ config: "publish", namespace }]}
-      look="line"
-      title={`Roll back to release ${to}?`}
-      text={
-        <>
-          <p>All clients get a new release with these changes.</p>
-          <Changes namespace={namespace} from={base} to={to} />
-        </>
-      }
-      fields={{ comment: COMMENT, abort: endRollout(namespace) }}
-      confirm={namespace}
-      command={({ comment, abort }) =>
-        cairn("config rollback", [namespace, to], { base, comment, "abort-rollout": Boolean(abort) })
-      }
-      run={async ({ comment, abort }) => {
-        const request = { namespace, to, base, comment, abortRollout: Boolean(abort), author: AUTHOR };
-        const { release, warnings } = await config<{ release: Release; warnings: string[] }>("rollback", request);
-        return { message: `Release ${release.number} has the content of release ${to}.`, warnings };
-      }}
-    />
   );
 }
 

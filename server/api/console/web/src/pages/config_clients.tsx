@@ -13,7 +13,7 @@ export function clientsVerdict(clients: ClientCounts | undefined): [Tone, string
   return clients.running ? ["passing", `${count(clients.running)} running`] : undefined;
 }
 
-/** Members put this text in place of a reason: server/services/config/secret_reasons.cc. */
+/** Members put this text in place of a reason: server/services/config/secrets/secret_reasons.cc. */
 const WITHHELD = "withheld, because it may quote a secret";
 
 /** Leaves out the member's advice for the command line. */

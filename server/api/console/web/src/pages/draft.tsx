@@ -37,6 +37,7 @@ async function publish(target: Target, revision: string, request: object): Promi
   const answer = await config<{ release: Release; unchanged: boolean }>("publish", {
     ...target,
     ...request,
+    draftRevision: revision,
     author: AUTHOR,
   });
   return answer.unchanged ? "The draft changes nothing." : `Release ${answer.release.number} is published.`;
@@ -59,7 +60,11 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
         text="All clients get the new release at once."
         fields={{ comment: COMMENT, abort: endRollout(namespace) }}
         command={({ comment, abort }) =>
-          cairn("config publish", [namespace, draft], { comment, "abort-rollout": Boolean(abort) })
+          cairn("config publish", [namespace, draft], {
+            "draft-revision": revision,
+            comment,
+            "abort-rollout": Boolean(abort),
+          })
         }
         run={async ({ comment, abort }) => {
           const message = await publish(target, revision, { comment, abortRollout: Boolean(abort) });
@@ -80,7 +85,7 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
             type: "lines",
             initial: "10%\n50%",
             required: true,
-            hint: "One step a line: label:KEY=VALUE, zone:ZONE, cidr:NETWORK or 10%. A comma means “and”, and | means “or”.",
+            hint: "One step a line: label:KEY=VALUE, zone:ZONE, cidr:NETWORK or 10%. A comma means “and”, and | means “or”. Of several zones, networks or values of one label, one is enough.",
           },
           rejected: {
             label: "Rejections allowed",
@@ -101,6 +106,7 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
         }}
         command={({ steps, rejected, minutes, service, comment, abort }) =>
           cairn("config rollout start", [namespace, draft], {
+            "draft-revision": revision,
             step: lines(steps),
             "max-rejected": rejected,
             bake: minutes && `${minutes}m`,

@@ -1,22 +1,34 @@
 // A rollout's steps in the syntax of `cairn config rollout start --step`.
 import type { Selector } from "../api/config";
 
-function parseSelector(text: string): Selector {
-  const selector: Selector = { labels: {}, cidrs: [], zones: [] };
+const MOST_SELECTORS = 16;
+
+/** A selector has one value for each label, so further values become further selectors. */
+function parseSelectors(text: string): Selector[] {
+  const shared: Selector = { labels: {}, cidrs: [], zones: [] };
+  const labels = new Map<string, Set<string>>();
   for (const condition of text.split(",").map((each) => each.trim())) {
     const [, label, value, zone, cidr, percent] =
       /^(?:label:([^=]+)=(.*)|zone:(.+)|cidr:(.+)|(\d+(?:\.\d+)?)%)$/.exec(condition) ?? [];
-    if (label) selector.labels[label] = value ?? "";
-    else if (zone) selector.zones.push(zone);
-    else if (cidr) selector.cidrs.push(cidr);
-    else if (percent) selector.percent = Number(percent);
+    if (label) labels.set(label, new Set(labels.get(label)).add(value ?? ""));
+    else if (zone) shared.zones.push(zone);
+    else if (cidr) shared.cidrs.push(cidr);
+    else if (percent && shared.percent === undefined) shared.percent = Number(percent);
+    else if (percent) throw new Error(`“${condition}” is a second percentage. Give each a line of its own.`);
     else throw new Error(`“${condition}” is not label:KEY=VALUE, zone:ZONE, cidr:NETWORK or a percentage.`);
   }
-  return selector;
+  let selectors = [shared];
+  for (const [key, values] of labels) {
+    selectors = selectors.flatMap((each) =>
+      [...values].map((value) => ({ ...each, labels: { ...each.labels, [key]: value } })),
+    );
+    if (selectors.length > MOST_SELECTORS) throw new Error(`A step can have ${MOST_SELECTORS} combinations of labels.`);
+  }
+  return selectors;
 }
 
 export function parseStep(text: string): { selectors: Selector[] } {
-  return { selectors: text.split("|").map(parseSelector) };
+  return { selectors: text.split("|").flatMap(parseSelectors) };
 }
 
 export function formatStep({ selectors }: { selectors: Selector[] }): string {

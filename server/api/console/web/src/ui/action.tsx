@@ -54,6 +54,8 @@ export interface ActionSpec<Name extends string = string> {
   title?: string;
   text?: ComponentChildren;
   fields?: Record<Name, Field>;
+  /** Loads the parts of the dialog that depend on data, before it opens. */
+  prepare?: () => Promise<Partial<ActionSpec>>;
   /** Makes the action destructive: it waits until the user has typed this name. */
   confirm?: string;
   command: (values: Values<Name>) => string;
@@ -94,8 +96,8 @@ export function Action<Name extends string = never>(props: ActionSpec<Name> & Bu
     if (field.required) example[name] ||= name.toUpperCase();
 
   async function start() {
-    if (spec.title) return openAction.set(spec);
     try {
+      if (spec.title) return openAction.set(spec.prepare ? { ...spec, ...(await spec.prepare()) } : spec);
       announce((await spec.run(values)) as Outcome);
     } catch (error) {
       toast(failure(error), "critical");

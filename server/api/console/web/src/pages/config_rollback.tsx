@@ -1,0 +1,65 @@
+// Goes back to an earlier release.
+import { AUTHOR, config, type Diff, diffOf, type Release } from "../api/config";
+import { cairn } from "../command";
+import { Action, type ActionSpec } from "../ui/action";
+import { ConfigDiff } from "../ui/diff";
+import { Warning } from "../ui/parts";
+import { COMMENT, endRollout } from "./config_parts";
+
+interface Rollback {
+  namespace: string;
+  to: string;
+  base: string;
+}
+
+const replacesSecret = ({ before, after }: Diff["items"][number]) => before?.secret && after && !after.hidden;
+
+async function rollbackDialog({ namespace, to, base }: Rollback): Promise<Partial<ActionSpec>> {
+  const diff = await diffOf({ namespace, from: base, to });
+  const secrets = diff.items.filter(replacesSecret).map((change) => change.key);
+  const keep = { label: "Keep the current values of secrets", type: "checkbox", initial: "on" } as const;
+  return {
+    text: (
+      <>
+        {secrets.length > 0 && (
+          <Warning>
+            These secrets have changed since release {to}: {secrets.join(", ")}. Their earlier values may no longer
+            work.
+          </Warning>
+        )}
+        <p>All clients get a new release with these changes.</p>
+        <ConfigDiff diff={diff} />
+      </>
+    ),
+    fields: { ...((secrets.length > 0 || diff.more) && { keep }), comment: COMMENT, abort: endRollout(namespace) },
+  };
+}
+
+export function RollbackAction({ namespace, to, base }: Rollback) {
+  return (
+    <Action<string>
+      label="Roll back"
+      needs={[{ config: "publish", namespace }]}
+      look="line"
+      title={`Roll back to release ${to}?`}
+      prepare={() => rollbackDialog({ namespace, to, base })}
+      confirm={namespace}
+      command={({ comment, abort, keep }) =>
+        cairn("config rollback", [namespace, to], {
+          base,
+          comment,
+          "abort-rollout": Boolean(abort),
+          "keep-secrets": Boolean(keep),
+          "restore-secrets": keep === "",
+        })
+      }
+      run={async ({ comment, abort, keep }) => {
+        const choices = { comment, abortRollout: Boolean(abort), keepSecrets: Boolean(keep) };
+        const request = { namespace, to, base, ...choices, author: AUTHOR };
+        const { release, warnings } = await config<{ release: Release; warnings: string[] }>("rollback", request);
+        const kept = keep ? ", with the current secrets" : "";
+        return { message: `Release ${release.number} has the content of release ${to}${kept}.`, warnings };
+      }}
+    />
+  );
+}

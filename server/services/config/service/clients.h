@@ -1,0 +1,45 @@
+// Lists and counts the clients that watch, and takes their reports. Each member knows only its own clients,
+// so all members are asked.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_SERVICE_CLIENTS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_SERVICE_CLIENTS_H_
+
+#include <string>
+
+#include "server/core/kernel/member_queries.h"
+#include "server/services/config/service/rights.h"
+#include "server/services/config/watches.h"
+
+namespace cairn::server {
+
+class ConfigClients : public ServicePart {
+ public:
+  ConfigClients(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
+                MemberQueries& queries);
+
+  void Stop();
+  void Clients(const Caller& caller, v1::ListConfigClientsRequest request,
+               Done<v1::ListConfigClientsResponse> done);
+  void Report(const Caller& caller, v1::ReportConfigRequest request, Done<v1::ReportConfigResponse> done);
+  // Asks all members, and fills in `clients` of each summary that has a release.
+  void CountClients(const Caller& caller, bool reveal_reasons, v1::ListConfigsResponse list,
+                    Done<v1::ListConfigsResponse> done);
+
+ private:
+  void CollectClients(const Caller& caller, v1::ListConfigClientsRequest request, const Visible& visible,
+                      Done<v1::ListConfigClientsResponse> done);
+  void CountReport(const ClientReport& report, Done<v1::ReportConfigResponse> done);
+  std::string AnswerClients(std::string_view question) const;
+  std::string AnswerClientCounts(std::string_view question) const;
+
+  ConfigStore& store_;
+  ConfigRights& rights_;
+  const Secrets& secrets_;
+  ConfigWatches& watches_;
+  MemberQueries& queries_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_SERVICE_CLIENTS_H_

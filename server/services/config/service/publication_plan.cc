@@ -1,0 +1,307 @@
+#include "server/services/config/service/publication_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/message_text.h"
+#include "server/services/config/names.h"
+#include "server/services/config/release_check.h"
+#include "server/services/config/validation.h"
+#include "server/services/config/warnings.h"
+#include "storage/tables/config/content.h"
+#include "storage/tables/config/deletion.h"
+#include "storage/tables/config/limits.h"
+#include "storage/tables/config/publication.h"
+#include "storage/tables/config/rollout_rules.h"
+
+namespace cairn::server {
+namespace {
+
+// Each step reads what the steps before it have put into the plan.
+struct Planner : PlanSources {
+  const PublicationWish& wish;
+  PublicationPlan& plan;
+  const std::string& name = wish.name;
+
+  bool NeedsFreshState() const {
+    const v1::ConfigEdit& edit = *wish.edit;
+    if (wish.dry_run || wish.command.has_draft() || wish.command.has_restore()) return true;
+    if (!store.feed().ready() || !store.CheckServing().ok()) return true;
+    // A secret must be encrypted before it reaches the log, so the member must know which keys are secrets.
+    if (HasUnmarkedItems(edit) || SetsSecrets(edit)) return true;
+    // The level decides a new schema's rules, and may have just risen.
+    if (!edit.schema().empty() && !NewSchemasAreNested(store.kernel().store().level())) return true;
+    // The log does not check the rights on parents.
+    const auto& parents = edit.parents().parents();
+    return rights.IsAuthOn() && !rights.NewParents(name, {parents.begin(), parents.end()}).empty();
+  }
+
+  absl::Status CheckRight() { return rights.CheckRight(wish.caller, wish.right, name); }
+
+  absl::Status CheckDraftRevision() {
+    const int64_t reviewed = wish.command.draft_revision();
+    if (reviewed == 0 || reviewed == wish.draft.revision()) return absl::OkStatus();
+    return absl::AbortedError(absl::StrCat(name, ": somebody has edited the draft ", wish.command.draft(),
+                                           " meanwhile: look at it again"));
+  }
+
+  absl::Status CheckFeatureLevel() {
+    plan.level = store.kernel().store().level();
+    const absl::Status keys = CheckKeysAtLevel(*wish.edit, plan.level);
+    return keys.ok() ? CheckSecretsAtLevel(*wish.edit, plan.level) : keys;
+  }
+
+  absl::Status CheckBaseIsCurrent() {
+    plan.head = store.catalog().HeadOf(name);
+    const uint64_t current = plan.head.current();
+    if (wish.command.has_draft() && wish.draft.base() != current) {
+      return Conflict(wish.draft.base(),
+                      absl::StrCat("Move the draft's edits onto it: cairn config draft rebase ", name, " ",
+                                   wish.command.draft()));
+    }
+    const uint64_t base = wish.base.value_or(current);
+    return base == current ? absl::OkStatus()
+                           : Conflict(base, "Look at the difference, then publish on top of it");
+  }
+
+  absl::Status CheckNoRolloutRuns() {
+    if (!storage::RolloutRuns(plan.head) || wish.command.abort_rollout()) return absl::OkStatus();
+    const internal::ConfigRolloutRecord& rollout = plan.head.rollout();
+    return absl::FailedPreconditionError(absl::StrCat(
+        name, ": rollout ", rollout.id(), " of release ", rollout.target(), ", begun by ",
+        rollout.author().empty() ? "somebody" : rollout.author(), ", is in step ", rollout.step() + 1, " of ",
+        rollout.steps(), ": promote or abort it first, or publish with abort_rollout"));
+  }
+
+  absl::Status ComposeRelease() {
+    plan.current = Kept(plan.head.current());
+    if (plan.head.current() != 0 && plan.current == nullptr) return ConfigIsDamaged();
+    plan.before = CandidateOf(plan.current.get());
+    plan.command = wish.command;
+    if (rights.IsAuthor(wish.caller)) plan.command.set_author_remark(wish.command.author());
+    plan.command.set_author(rights.AuthorOf(wish.caller, wish.command.author()));
+    plan.command.set_base(plan.head.current());
+    plan.command.set_draft_revision(wish.draft.revision());
+    return wish.command.has_restore() ? ComposeRollback() : ComposeEdit();
+  }
+
+  absl::Status CheckSize() {
+    using storage::config_limits::kReleaseBytes, storage::config_limits::kReleaseItems;
+    const size_t items = plan.after.items.size(), bytes = plan.after.bytes();
+    if (items <= kReleaseItems && bytes <= kReleaseBytes) return absl::OkStatus();
+    return absl::InvalidArgumentError(absl::StrCat(name, ": the release would have ", items, " items and ",
+                                                   bytes, " bytes: at most ", kReleaseItems, " and ",
+                                                   kReleaseBytes, " are allowed; use several namespaces"));
+  }
+
+  // An earlier release or a draft can have a secret whose key is gone. No client could read that release.
+  absl::Status CheckKeysOfSecrets() {
+    for (const auto& [key, item] : plan.after.items) {
+      if (!item->secret() || secrets.keys().Has(storage::SecretKeyIdOf(*item))) continue;
+      const v1::ConfigItem* former = plan.before.Find(key);
+      if (former == nullptr || former->ciphertext() != item->ciphertext())
+        return absl::FailedPreconditionError(MissingKeyText(name, *item));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckRightsOnParents() {
+    return rights.CheckNewParents(wish.caller, name, plan.after.parents);
+  }
+
+  absl::Status CollectWarnings() {
+    if (wish.command.has_draft() || wish.command.has_restore()) {
+      const auto in_clear = marks.WarnOfClearValues(name, plan.before, plan.after);
+      if (!in_clear.ok()) return in_clear.status();
+      Warn(plan, *in_clear);
+    }
+    Warn(plan, XdsWarnings(name, plan.after.Items()));
+    Warn(plan, SecretChangeWarnings(plan.before, plan.after));
+    Warn(plan, SecretValueWarnings(plan.edit));
+    Warn(plan, ConflictWarnings(plan.edit));
+    Warn(plan, FormatWarnings(plan.edit, plan.before));
+    return absl::OkStatus();
+  }
+
+  // The last checks may run on another thread, so the plan gets all that they need.
+  void PrepareLastChecks() {
+    const bool has_schema = !WithSchema(plan).schema.empty();
+    if (has_schema) OpenSecretsForSchema();
+    if (wish.dry_run) Preview();
+    plan.force = wish.force;
+    plan.document_warnings = wish.document_warnings;
+    plan.is_slow = has_schema || (!plan.document_warnings.has_value() && HasDocuments(plan.edit));
+  }
+
+  static absl::Status CheckDocumentsParse(PublicationPlan& plan) {
+    if (!plan.document_warnings.has_value()) {
+      if (absl::Status status = CheckEditedDocuments(plan.edit, plan.level); !status.ok()) return status;
+      plan.document_warnings = SpringWarnings(plan.edit);
+    }
+    Warn(plan, *plan.document_warnings);
+    return absl::OkStatus();
+  }
+
+  static absl::Status CheckSchemaUnlessForced(PublicationPlan& plan) {
+    const Candidate& rules = WithSchema(plan);
+    if (rules.schema.empty()) return absl::OkStatus();
+    ReleaseToCheck release{
+        plan.level, rules.schema, rules.nested_schema, plan.edit.has_schema(), plan.for_schema, {}};
+    const ReleaseContent* origin = (plan.restored != nullptr ? plan.restored : plan.current).get();
+    if (origin != nullptr && !origin->record->forced() && plan.before.schema == plan.after.schema)
+      release.accepted = (plan.restored != nullptr ? plan.after : plan.before).Items();
+    const absl::Status status = CheckRelease(release, &plan.warnings);
+    plan.command.set_forced(plan.force && absl::IsFailedPrecondition(status));
+    return plan.command.forced() ? absl::OkStatus() : status;
+  }
+
+  static absl::Status CheckRulesOfLog(PublicationPlan& plan) { return plan.preview.status(); }
+
+ private:
+  static void Warn(PublicationPlan& plan, const std::vector<std::string>& more) {
+    plan.warnings.insert(plan.warnings.end(), more.begin(), more.end());
+  }
+
+  // A rollback must pass today's schema, and not the one that it restores.
+  static const Candidate& WithSchema(const PublicationPlan& plan) {
+    return plan.restored != nullptr ? plan.before : plan.after;
+  }
+
+  std::shared_ptr<const ReleaseContent> Kept(uint64_t number) const {
+    return storage::Keeps(plan.head, number) ? store.releases().WithSchema({name, number}) : nullptr;
+  }
+
+  absl::Status Conflict(uint64_t base, const std::string& next_step) const {
+    std::string text = absl::StrCat(name, ": release ", plan.head.current(),
+                                    " is current, and this is based on ", base, ". ");
+    const auto from = Kept(base), to = Kept(plan.head.current());
+    if ((base == 0 || from != nullptr) && to != nullptr) {
+      v1::ConfigDiff diff;
+      AddDifference(CandidateOf(from.get()), CandidateOf(to.get()), &diff);
+      absl::StrAppend(&text, "Since then ", to->record->author().empty() ? "somebody" : to->record->author(),
+                      " published, last of all: ", SummaryOf(diff), ". ");
+    }
+    return absl::AbortedError(text + next_step);
+  }
+
+  absl::Status ComposeEdit() {
+    plan.edit = *wish.edit;
+    // A draft's secrets are marked and encrypted already.
+    if (!wish.command.has_draft()) {
+      const auto of_marks = marks.Mark(name, "", &plan.edit);
+      if (!of_marks.ok()) return of_marks.status();
+      Warn(plan, *of_marks);
+      *plan.command.mutable_edit() = plan.edit;
+      const auto former = [this](const std::string& key) { return plan.before.Find(key); };
+      absl::Status encrypted = secrets.Encrypt(wish.caller, name, former, plan.command.mutable_edit());
+      if (!encrypted.ok()) return encrypted;
+    }
+    plan.after = Edited(plan.before, plan.command.has_edit() ? plan.command.edit() : plan.edit);
+    plan.command.set_nested_schema(!plan.edit.schema().empty() && NewSchemasAreNested(plan.level));
+    if (plan.command.nested_schema()) plan.after.nested_schema = true;
+    return absl::OkStatus();
+  }
+
+  absl::Status ComposeRollback() {
+    plan.restored = Kept(wish.command.restore());
+    if (plan.restored == nullptr) return store.WhyMissing(name, wish.command.restore());
+    plan.after = CandidateOf(plan.restored.get());
+    bool keeps_any = false;
+    for (auto& [key, item] : plan.after.items) {
+      const v1::ConfigItem* now = plan.before.Find(key);
+      if (now == nullptr || !now->secret() || item->hidden() || storage::SameItem(*now, *item)) continue;
+      if (!secrets.KnowsEqual(wish.caller, name, *now, *item)) plan.older_secrets.emplace_back(key);
+      if (!wish.keep_secrets) continue;
+      item = now;
+      keeps_any = true;
+    }
+    if (!keeps_any) return absl::OkStatus();
+    // The log restores only whole releases, so it gets the difference as an edit.
+    *plan.command.mutable_edit() = EditBetween(plan.before, plan.after);
+    plan.command.set_nested_schema(plan.command.edit().has_schema() && plan.after.nested_schema);
+    if (plan.command.comment().empty())
+      plan.command.set_comment(absl::StrCat("release ", wish.command.restore(), " with the current secrets"));
+    return absl::OkStatus();
+  }
+
+  // The schema sees only the values that the caller has sent or may read. A caller could otherwise learn a
+  // secret by trying schemas with patterns.
+  void OpenSecretsForSchema() {
+    plan.for_schema = plan.after.Items();
+    if (std::ranges::none_of(plan.for_schema, &v1::ConfigItem::secret)) return;
+    const Candidate sent = wish.command.has_draft() ? Candidate() : Edited({}, plan.edit);
+    const bool may_reveal = secrets.MayReveal(wish.caller, name);
+    bool has_warned = false;
+    for (const v1::ConfigItem*& item : plan.for_schema) {
+      if (!item->secret()) continue;
+      if (const v1::ConfigItem* in_clear = sent.Find(item->key())) {
+        item = in_clear;
+      } else if (may_reveal && secrets.Show(name, {}, &plan.opened.emplace_back(*item)).ok()) {
+        item = &plan.opened.back();
+      } else if ((plan.edit.has_schema() || item->release() == 0) && !std::exchange(has_warned, true)) {
+        plan.warnings.push_back(absl::StrCat("the schema has not checked the secret ",
+                                             QuotedInMessage(item->key()),
+                                             ", because that needs the right config reveal and the key"));
+      }
+    }
+  }
+
+  // Runs the log's own rules on this member's copy. The parts that they read are held by `plan.current`.
+  void Preview() {
+    const storage::PublicationReads reads{
+        .head = [this](const std::string& of) { return store.catalog().HeadOf(of); },
+        .release =
+            [this](const std::string& of, uint64_t number) {
+              const Releases::RecordPtr record = store.releases().Record({of, number});
+              return record == nullptr ? std::nullopt : std::optional(*record);
+            },
+        .part = [this](uint64_t id) { return *store.releases().Part(name, id); }};
+    const ClientError error =
+        storage::PreviewPublication(name, plan.command, plan.edit, reads, &*plan.preview);
+    if (error != ClientError::kOk) plan.preview = ConfigStatus(name, error);
+  }
+};
+
+}  // namespace
+
+PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& wish) {
+  auto plan = std::make_shared<PublicationPlan>();
+  Planner planner{sources, wish, *plan};
+  // Other publications may start from old state, because the log refuses a command with an outdated base.
+  if (!wish.caught_up && planner.NeedsFreshState()) return MustCatchUp{};
+
+  constexpr absl::Status (Planner::* kSteps[])() = {
+      &Planner::CheckRight,          // The caller may publish in this namespace.
+      &Planner::CheckDraftRevision,  // The draft is as the caller has reviewed it.
+      &Planner::CheckFeatureLevel,   // All members understand its keys and secrets.
+      &Planner::CheckBaseIsCurrent,  // Nobody has published since the caller or the draft began.
+      &Planner::CheckNoRolloutRuns,  // Or the caller aborts it.
+      &Planner::ComposeRelease,      // Its sources exist, and its secrets are not blank and can be encrypted.
+      &Planner::CheckSize,           // The items and bytes fit one release.
+      &Planner::CheckKeysOfSecrets,  // Members can decrypt each secret that it brings.
+      &Planner::CheckRightsOnParents,  // The caller may read what new parents would show.
+      &Planner::CollectWarnings,
+  };
+  for (const auto step : kSteps) {
+    absl::Status status = (planner.*step)();
+    // Old state may be the only reason for a refusal.
+    if (!status.ok()) return wish.caught_up ? PlanOutcome(std::move(status)) : MustCatchUp{};
+  }
+  planner.PrepareLastChecks();
+  plan->last_checks = {
+      Planner::CheckDocumentsParse,      // New documents and a new schema are well formed.
+      Planner::CheckSchemaUnlessForced,  // The whole release satisfies its schema.
+      Planner::CheckRulesOfLog,  // Parents exist and form no cycle. Outside dry runs, the log checks it.
+  };
+  return plan;
+}
+
+absl::Status PublicationPlan::RunLastChecks() {
+  for (const auto check : last_checks) {
+    if (absl::Status status = check(*this); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::server

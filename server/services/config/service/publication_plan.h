@@ -1,0 +1,77 @@
+// Decides what a publication would release, or why it is refused. Nothing here waits or writes.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_SERVICE_PUBLICATION_PLAN_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_SERVICE_PUBLICATION_PLAN_H_
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "server/services/config/difference.h"
+#include "server/services/config/service/rights.h"
+#include "server/services/config/service/secret_marks.h"
+
+namespace cairn::server {
+
+// What a caller wants to publish, and what the Publisher has learned for it so far.
+struct PublicationWish {
+  Caller caller = Caller::Anonymous();
+  internal::Right right = internal::CONFIG_PUBLISH;  // CONFIG_DRAFT for the dry run of a drafter
+  std::string name;
+  std::optional<uint64_t> base;  // the release that must be current
+  // Names the draft or the release to restore, if there is one. A `draft_revision` of 0 accepts any.
+  internal::ConfigPublication command;
+  std::shared_ptr<const v1::ConfigEdit> edit =
+      std::make_shared<v1::ConfigEdit>();  // of the call or the draft
+  bool keep_secrets = false;
+  bool force = false;
+  bool dry_run = false;
+
+  bool caught_up = false;  // The member has applied all that was committed before the call.
+  v1::ConfigDraft draft;   // as it was read while catching up
+  // Set once the documents of `edit` have passed, so that a further attempt need not parse them.
+  std::optional<std::vector<std::string>> document_warnings;
+};
+
+// Owns all that it points to, so another thread can run its last checks.
+struct PublicationPlan {
+  storage::Level level = storage::Level::kFirstRelease;
+  internal::ConfigHead head;
+  std::shared_ptr<const ReleaseContent> current, restored;  // null if there is none
+  v1::ConfigEdit edit;                                      // has the secrets that the call sent in clear
+  internal::ConfigPublication command;                      // for the log, with all secrets encrypted
+  Candidate before, after;
+  std::vector<std::string> older_secrets;  // as in PublishResponse
+  std::vector<std::string> warnings;
+  absl::StatusOr<internal::ConfigResult> preview = internal::ConfigResult();  // of a dry run
+
+  // The plan holds only after RunLastChecks(). If `is_slow`, call that beside the loop.
+  absl::Status RunLastChecks();
+  std::vector<absl::Status (*)(PublicationPlan&)> last_checks;
+  bool is_slow = false;
+  bool force = false;
+  std::optional<std::vector<std::string>> document_warnings;
+  std::vector<const v1::ConfigItem*> for_schema;  // the items of `after` as the schema may see them
+  std::deque<v1::ConfigItem> opened;              // the decrypted ones among those
+};
+
+struct PlanSources {
+  ConfigStore& store;
+  ConfigRights& rights;
+  const Secrets& secrets;
+  const SecretMarks& marks;
+};
+
+struct MustCatchUp {};
+using PlanOutcome = std::variant<std::shared_ptr<PublicationPlan>, absl::Status, MustCatchUp>;
+
+// Never asks to catch up if `wish.caught_up` is set.
+PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& wish);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_SERVICE_PUBLICATION_PLAN_H_

@@ -1,0 +1,96 @@
+#include "server/services/config/service/removals.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "server/services/config/limits.h"
+#include "server/services/config/names.h"
+#include "server/services/config/service/shown.h"
+
+namespace cairn::server {
+
+using internal::ConfigCommand;
+using storage::Revision;
+
+namespace {
+
+// A refusal for children names some of the visible ones. Those that depend on it by what they have pinned
+// alone are not known here.
+absl::Status WithChildren(const ConfigCatalog& catalog, const std::string& name, const Visible& visible,
+                          const absl::Status& status) {
+  constexpr size_t kNamed = 5;
+  std::vector<std::string> children = catalog.ChildrenOf(name);
+  std::erase_if(children, [&visible](const std::string& child) { return !visible.Config(child); });
+  if (children.empty()) return status;
+  const bool more = children.size() > kNamed;
+  if (more) children.resize(kNamed);
+  return absl::Status(status.code(), absl::StrCat(std::string(status.message()), ". They are: ",
+                                                  absl::StrJoin(children, ", "), more ? ", …" : ""));
+}
+
+}  // namespace
+
+ConfigRemovals::ConfigRemovals(ConfigStore& store, ConfigRights& rights, OnConfigDeleted on_deleted)
+    : store_(store),
+      rights_(rights),
+      on_deleted_(std::move(on_deleted)),
+      sweeper_(store.kernel(), store.catalog(), std::bind_front(&ConfigStore::ProposeUnwaited, &store)) {}
+
+void ConfigRemovals::SetRetention(const Caller& caller, const v1::SetRetentionRequest& request,
+                                  Done<v1::SetRetentionResponse> done) {
+  absl::Status status = store_.CheckServing(request.namespace_());
+  if (status.ok() && request.retention().releases() > config_limits::kReleases) {
+    status = absl::InvalidArgumentError(absl::StrCat("releases ", request.retention().releases(),
+                                                     " is out of range: keep 1 to ", config_limits::kReleases,
+                                                     ", or 0 for the default"));
+  }
+  if (status.ok() && request.retention().max_age_s() > config_limits::kMaxAgeS) {
+    status = absl::InvalidArgumentError(absl::StrCat("max_age_s ", request.retention().max_age_s(),
+                                                     " is out of range: use at most ",
+                                                     config_limits::kMaxAgeS, ", or 0 for no limit"));
+  }
+  if (!status.ok()) return done(status);
+  ConfigCommand command;
+  command.set_namespace_(request.namespace_());
+  *command.mutable_set_retention() = request.retention();
+  store_.Propose(caller, std::move(command),
+                 [this, done = std::move(done)](auto result, Revision revision) mutable {
+                   if (!result.ok()) return done(result.status());
+                   v1::SetRetentionResponse response;
+                   *response.mutable_header() = store_.Header(revision);
+                   *response.mutable_retention() = ShownRetention(result->head());
+                   done(std::move(response));
+                 });
+}
+
+void ConfigRemovals::Delete(const Caller& caller, const v1::DeleteConfigRequest& request,
+                            Done<v1::DeleteConfigResponse> done) {
+  absl::Status status = store_.CheckServing(request.namespace_());
+  if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (!status.ok()) return done(status);
+  ConfigCommand command;
+  command.set_namespace_(request.namespace_());
+  internal::ConfigDeletion* deletion = command.mutable_delete_namespace();
+  if (request.has_base()) deletion->set_base(request.base());
+  const std::string author = rights_.AuthorOf(caller, request.author());
+  deletion->set_author(author);
+  deletion->set_abort_rollout(request.abort_rollout());
+  store_.Propose(caller, std::move(command),
+                 [this, caller, name = request.namespace_(), author, done = std::move(done)](
+                     auto result, Revision revision) mutable {
+                   if (result.status() == ConfigStatus(name, ClientError::kConfigHasChildren)) {
+                     return done(WithChildren(store_.catalog(), name,
+                                              store_.kernel().VisibleTo(caller, internal::CONFIG_READ),
+                                              result.status()));
+                   }
+                   if (!result.ok()) return done(result.status());
+                   if (on_deleted_) on_deleted_({name, result->release().number(), author});
+                   v1::DeleteConfigResponse response;
+                   *response.mutable_header() = store_.Header(revision);
+                   response.set_was(result->release().number());
+                   done(std::move(response));
+                 });
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,230 @@
+#include "server/services/config/service/rollouts.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/message_text.h"
+#include "common/names/names.h"
+#include "server/core/kernel/ask_members.h"
+#include "server/services/config/limits.h"
+#include "server/services/config/names.h"
+#include "server/services/config/report_questions.h"
+#include "server/services/config/rollout_plan.h"
+#include "server/services/config/secrets/secret_reasons.h"
+#include "server/services/config/service/shown.h"
+
+namespace cairn::server {
+
+using internal::ConfigCommand;
+using storage::Revision;
+
+namespace {
+
+// A child's client is described as "ID of NAMESPACE: REASON" (RolloutCount::FillIn). An id can be any text,
+// so every " of " counts.
+bool NamesHiddenConfig(const std::string& rejection, const Visible& visible) {
+  constexpr std::string_view kOf = " of ";
+  for (size_t at = rejection.find(kOf); at != std::string::npos; at = rejection.find(kOf, at + 1)) {
+    const size_t begin = at + kOf.size();
+    const std::string name = rejection.substr(begin, rejection.find(':', begin) - begin);
+    if (CheckConfigNamespace(name).ok() && !visible.Config(name)) return true;
+  }
+  return false;
+}
+
+void HideRejections(const Visible& visible, v1::Rollout* rollout) {
+  auto& rejections = *rollout->mutable_rejections();
+  const auto is_hidden = [&visible](const std::string& one) { return NamesHiddenConfig(one, visible); };
+  rejections.erase(std::remove_if(rejections.begin(), rejections.end(), is_hidden), rejections.end());
+}
+
+absl::Status CheckAnswersOnInstances(const v1::Rollout& asked, const MemberAnswers& answers) {
+  bool all_answered = true;
+  for (const auto& [member, answer] : answers) {
+    if (answer.ok() && !answer->empty()) return absl::OkStatus();
+    all_answered = all_answered && answer.ok();
+  }
+  const v1::RolloutGuard& guard = asked.plan().guard();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "no client of ", asked.namespace_(), all_answered ? "" : " at the members that answer",
+      " has the id of an instance of the service ", QuotedInMessage(guard.service()), " in the namespace ",
+      std::string(NamespaceOrDefault(guard.service_namespace())),
+      ", so the guard would see nothing: compare cairn config clients with cairn service discover"));
+}
+
+// Returns why the move does not fit the rollout that runs.
+absl::Status CheckMove(const ConfigNamespace& name_space, internal::ConfigRolloutMove::Kind kind,
+                       const MoveTerms& terms) {
+  const std::optional<uint32_t> from_step = terms.from_step;
+  using Move = internal::ConfigRolloutMove;
+  const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
+  const uint32_t step = rollout.step();
+  if (from_step.has_value() && *from_step != step) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the rollout is in step ", step + 1, ", and not in step ", uint64_t{*from_step} + 1));
+  }
+  if ((kind == Move::PAUSE || kind == Move::RESUME) && name_space.bake_s == 0) {
+    return absl::FailedPreconditionError(
+        "this rollout has no clock, and advances only when somebody promotes it");
+  }
+  const storage::RolloutSum sum = name_space.RolloutTotals();
+  if ((kind == Move::PROMOTE || kind == Move::COMPLETE) && !terms.force &&
+      DeparturesCouldBreak(name_space.guard, sum)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(sum.undecided(),
+                     " of its clients have just left, and their loss would break the guard: wait 15 "
+                     "seconds, or promote with --force"));
+  }
+  const internal::ConfigRolloutProgress& progress = name_space.RolloutProgress();
+  const bool is_fresh = progress.step() != step || progress.baked_ms() < config_limits::kFreshStepMs;
+  if (kind == Move::PROMOTE && !from_step.has_value() && name_space.bake_s > 0 &&
+      rollout.moved_by() == kBakeAuthor && is_fresh) {
+    return absl::FailedPreconditionError(absl::StrCat("the clock has just begun step ", step + 1,
+                                                      ": to end that step too, promote with --from-step ",
+                                                      step + 1));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+Rollouts::Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
+                   MemberQueries& queries, int64_t started_ms)
+    : store_(store),
+      rights_(rights),
+      secrets_(secrets),
+      watches_(watches),
+      queries_(queries),
+      desk_(store.kernel(), store.catalog(), watches, started_ms,
+            std::bind_front(&ConfigStore::ProposeUnwaited, &store),
+            [this](raft::NodeId member, const ClientReport& applied) {
+              queries_.Ask(
+                  member,
+                  applied.user.has_value() ? QueryKind::kConfigTakeBackOfUser : QueryKind::kConfigTakeBack,
+                  QuestionOf(applied), config_limits::kMemberTimeLimit,
+                  [](const absl::StatusOr<std::string>&) {});
+            }) {
+  queries_.SetHandler(QueryKind::kConfigHasInstance, std::bind_front(&Rollouts::AnswerHasInstance, this));
+}
+
+void Rollouts::PromoteRollout(const Caller& caller, const v1::PromoteRolloutRequest& request,
+                              Done<v1::GetRolloutResponse> done) {
+  internal::ConfigRolloutMove move;
+  move.set_kind(request.complete() ? internal::ConfigRolloutMove::COMPLETE
+                                   : internal::ConfigRolloutMove::PROMOTE);
+  move.set_id(request.id());
+  move.set_author(request.author());
+  MoveRollout(caller, request.namespace_(), std::move(move),
+              {request.has_step() ? std::optional(request.step()) : std::nullopt, request.force()},
+              std::move(done));
+}
+
+void Rollouts::PauseRollout(const Caller& caller, const v1::PauseRolloutRequest& request,
+                            Done<v1::GetRolloutResponse> done) {
+  internal::ConfigRolloutMove move;
+  move.set_kind(request.resume() ? internal::ConfigRolloutMove::RESUME : internal::ConfigRolloutMove::PAUSE);
+  move.set_id(request.id());
+  move.set_author(request.author());
+  MoveRollout(caller, request.namespace_(), std::move(move), {}, std::move(done));
+}
+
+void Rollouts::AbortRollout(const Caller& caller, const v1::AbortRolloutRequest& request,
+                            Done<v1::GetRolloutResponse> done) {
+  internal::ConfigRolloutMove move;
+  move.set_kind(internal::ConfigRolloutMove::ABORT);
+  move.set_id(request.id());
+  move.set_author(request.author());
+  move.set_reason(request.reason());
+  MoveRollout(caller, request.namespace_(), std::move(move), {}, std::move(done));
+}
+
+void Rollouts::MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
+                           MoveTerms terms, Done<v1::GetRolloutResponse> done) {
+  absl::Status status = CheckConfigText("author", move.author(), config_limits::kAuthorBytes);
+  if (status.ok()) status = CheckConfigText("reason", move.reason(), config_limits::kReasonBytes);
+  if (status.ok()) status = CheckConfigNamespace(name);
+  if (!status.ok()) return done(status);
+  // Which rollout is under way, and in which step: a promotion is of what the caller could see.
+  rights_.CheckedBarrier(
+      caller, internal::CONFIG_ROLLOUT, name, {},
+      [caller, this, name, terms, move = std::move(move), done = std::move(done)](auto header) mutable {
+        if (!header.ok()) return done(header.status());
+        const ConfigNamespace* name_space = store_.catalog().Find(name);
+        if (name_space == nullptr) return done(ConfigStatus(name, ClientError::kConfigNotFound));
+        if (!name_space->rolling_out()) return done(ConfigStatus(name, ClientError::kConfigNoRollout));
+        if (absl::Status fits = CheckMove(*name_space, move.kind(), terms); !fits.ok())
+          return done(ConfigStatus(name, fits));
+        if (move.id() == 0) move.set_id(name_space->head.rollout().id());
+        move.set_step(name_space->head.rollout().step());
+        move.set_author(rights_.AuthorOf(caller, move.author()));
+        ConfigCommand command;
+        command.set_namespace_(name);
+        *command.mutable_move_rollout() = std::move(move);
+        store_.Propose(caller, std::move(command),
+                       [this, caller, name, done = std::move(done)](auto result, Revision revision) mutable {
+                         if (!result.ok()) return done(result.status());
+                         v1::GetRolloutResponse response;
+                         *response.mutable_header() = store_.Header(revision);
+                         *response.mutable_rollout() = Shown(name, result->head(), caller);
+                         done(std::move(response));
+                       });
+      });
+}
+
+void Rollouts::CheckPlanInCluster(const Caller& caller, const std::string& name, const v1::RolloutPlan& plan,
+                                  Checked done) {
+  if (!NeedsBakingLevel(plan)) return done(absl::OkStatus());
+  v1::Rollout asked;
+  asked.set_namespace_(name);
+  *asked.mutable_plan()->mutable_guard() = plan.guard();
+  store_.Barrier(caller, {}, [this, asked = std::move(asked), done = std::move(done)](auto header) mutable {
+    if (!header.ok()) return done(header.status());
+    if (store_.kernel().store().level() < storage::Level::kSafeDefaults) {
+      return done(
+          absl::FailedPreconditionError("baking, and guards on lost or unhealthy clients, need feature level "
+                                        "12: upgrade all members, then run "
+                                        "cairn upgrade finish"));
+    }
+    if (asked.plan().guard().service().empty()) return done(absl::OkStatus());
+    const std::string question = asked.SerializeAsString();
+    AskMembers(store_.kernel(), queries_, QueryKind::kConfigHasInstance, question,
+               AnswerHasInstance(question), config_limits::kMemberTimeLimit,
+               [alive = store_.token(), asked = std::move(asked),
+                done = std::move(done)](const MemberAnswers& answers) mutable {
+                 done(alive ? CheckAnswersOnInstances(asked, answers) : TableFeed::Stopping());
+               });
+  });
+}
+
+std::string Rollouts::AnswerHasInstance(std::string_view question) const {
+  v1::Rollout asked;
+  if (!asked.ParseFromArray(question.data(), static_cast<int>(question.size()))) return "";
+  return watches_.HasClientWithInstance(asked.namespace_(), asked.plan().guard()) ? "1" : "";
+}
+
+v1::Rollout Rollouts::Shown(const std::string& name, const internal::ConfigHead& head, const Caller& caller,
+                            bool reveal_reasons) const {
+  v1::Rollout shown = ShownRollout(store_.catalog(), name, head);
+  HideRejections(store_.kernel().VisibleTo(caller, internal::CONFIG_READ), &shown);
+  for (std::string& rejection : *shown.mutable_rejections())
+    ShowReason(secrets_, caller, reveal_reasons, &rejection);
+  return shown;
+}
+
+RolloutTroubles Rollouts::Troubles() const {
+  RolloutTroubles troubles;
+  for (const auto& [name, name_space] : store_.catalog().namespaces()) {
+    if (!name_space.rolling_out()) continue;
+    const storage::RolloutSum sum = name_space.RolloutTotals();
+    const v1::RolloutWait wait = name_space.RolloutProgress().wait();
+    troubles.lost_clients += sum.lost();
+    troubles.unhealthy_instances += sum.unhealthy();
+    troubles.without_clients += wait == v1::ROLLOUT_WAIT_NO_CLIENT || wait == v1::ROLLOUT_WAIT_NOT_APPLIED;
+    troubles.waiting += wait != v1::ROLLOUT_WAIT_UNSPECIFIED && wait != v1::ROLLOUT_WAIT_PAUSED;
+  }
+  return troubles;
+}
+
+}  // namespace cairn::server

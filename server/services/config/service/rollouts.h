@@ -1,0 +1,60 @@
+// The calls that move a rollout, and the checks of a new plan that need the other members.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_SERVICE_ROLLOUTS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_SERVICE_ROLLOUTS_H_
+
+#include <optional>
+#include <string>
+
+#include "server/core/kernel/member_queries.h"
+#include "server/services/config/rollout_desk.h"
+#include "server/services/config/service/rights.h"
+
+namespace cairn::server {
+
+// What a caller demands of a rollout that it moves.
+struct MoveTerms {
+  std::optional<uint32_t> from_step;
+  bool force = false;
+};
+
+class Rollouts : public ServicePart {
+ public:
+  Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
+           MemberQueries& queries, int64_t started_ms);
+
+  void Stop() { queries_.SetHandler(QueryKind::kConfigHasInstance, nullptr); }
+  RolloutDesk& desk() { return desk_; }
+  uint64_t guard_aborts() const { return desk_.aborts(); }
+  RolloutTroubles Troubles() const;
+
+  void PromoteRollout(const Caller& caller, const v1::PromoteRolloutRequest& request,
+                      Done<v1::GetRolloutResponse> done);
+  void PauseRollout(const Caller& caller, const v1::PauseRolloutRequest& request,
+                    Done<v1::GetRolloutResponse> done);
+  void AbortRollout(const Caller& caller, const v1::AbortRolloutRequest& request,
+                    Done<v1::GetRolloutResponse> done);
+  // Checks the feature level, and that a client has an instance of the guard's service.
+  void CheckPlanInCluster(const Caller& caller, const std::string& name, const v1::RolloutPlan& plan,
+                          Checked done);
+  // Leaves out the rejections of clients whose configuration is not visible.
+  v1::Rollout Shown(const std::string& name, const internal::ConfigHead& head, const Caller& caller,
+                    bool reveal_reasons = false) const;
+
+ private:
+  void MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
+                   MoveTerms terms, Done<v1::GetRolloutResponse> done);
+  std::string AnswerHasInstance(std::string_view question) const;
+
+  ConfigStore& store_;
+  ConfigRights& rights_;
+  const Secrets& secrets_;
+  ConfigWatches& watches_;
+  MemberQueries& queries_;
+  RolloutDesk desk_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_SERVICE_ROLLOUTS_H_
