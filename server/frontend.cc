@@ -29,17 +29,6 @@ RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& ta
   return registry;
 }
 
-// The health floor shows a held instance as healthy, and a flapping TTL delays the state of an expired one.
-InstanceHealth HealthOf(const v1::Instance& instance) {
-  const v1::InstanceState state = instance.state();
-  const bool is_judged = !instance.draining() && instance.set_state() == v1::INSTANCE_STATE_UNSPECIFIED;
-  const bool has_failed = state == v1::INSTANCE_STATE_CRITICAL || instance.expired() || instance.held();
-  const bool serves = state == v1::INSTANCE_STATE_PASSING || state == v1::INSTANCE_STATE_WARNING;
-  return {.is_healthy = is_judged && serves && !has_failed,
-          .has_failed = is_judged && has_failed,
-          .create_revision = instance.create_revision()};
-}
-
 ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, const Registry& registry, Logger& log) {
   ConfigOptions config;
   config.find_instance = [&registry](const v1::RolloutGuard& guard, std::string_view id) {

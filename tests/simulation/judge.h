@@ -23,6 +23,8 @@ struct JudgeRow {
 std::span<const JudgeRow> RoomRows();
 // Which instances the registry lists.
 std::span<const JudgeRow> ListingRows();
+// Which releases a rollout completes.
+std::span<const JudgeRow> RolloutRows();
 
 // Returns the members of a new cluster with default settings. They have not started.
 std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& scheduler, Network& network,

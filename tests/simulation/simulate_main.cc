@@ -299,7 +299,7 @@ int Main(int argc, char** argv) {
       ->check(CLI::Range(1U, storage::NumberOf(storage::kNewestLevel)));
   app.add_option("--judge", arguments.judge,
                  "Scores an automatic decision, and prints the misses of each row")
-      ->check(CLI::IsMember({"listing", "room"}));
+      ->check(CLI::IsMember({"listing", "rollout", "room"}));
   app.add_flag("--verbose", arguments.verbose, "Lines for each seed");
   app.add_flag("--shrink", arguments.shrink, "Makes the failing run of --seed smaller");
   app.add_flag("--check-determinism", arguments.check_determinism,
@@ -328,11 +328,12 @@ int Main(int argc, char** argv) {
     std::fflush(stdout);
   });
   arguments.run.taken_bytes = TakenBytes;
-  if (!arguments.judge.empty())
-    return RunJudge(arguments.judge == "room" ? RoomRows() : ListingRows(), arguments.run.seed,
-                    arguments.seeds)
-               ? 0
-               : 1;
+  if (!arguments.judge.empty()) {
+    const auto rows = arguments.judge == "room"      ? RoomRows
+                      : arguments.judge == "listing" ? ListingRows
+                                                     : RolloutRows;
+    return RunJudge(rows(), arguments.run.seed, arguments.seeds) ? 0 : 1;
+  }
   if (arguments.shrink) return ShrinkFailure(arguments.run);
   if (arguments.no_system_calls) return RunWithoutSystemCalls(arguments);
   return RunSeeds(arguments);

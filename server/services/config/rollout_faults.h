@@ -20,18 +20,9 @@
 #include "absl/container/flat_hash_set.h"
 #include "proto/internal/config.pb.h"
 #include "server/services/config/catalog.h"
+#include "server/services/config/instance_health.h"
 
 namespace cairn::server {
-
-struct InstanceHealth {
-  // Both are false for an instance that is starting, draining, or set by hand.
-  bool is_healthy = false;
-  bool has_failed = false;
-  int64_t create_revision = 0;
-};
-// Looks up an instance of the guard's service. Returns nullopt if there is none.
-using FindInstanceHealth =
-    std::function<std::optional<InstanceHealth>(const v1::RolloutGuard& guard, std::string_view id)>;
 
 // Names one run of a client's program. `client` is its ConfigClientHash.
 uint64_t ConfigRunHash(uint64_t client, std::string_view run_id);

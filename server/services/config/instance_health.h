@@ -1,0 +1,37 @@
+// What a rollout's guard needs to know of an instance in the registry.
+//
+// Thread safety: a pure function.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_INSTANCE_HEALTH_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_INSTANCE_HEALTH_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string_view>
+
+#include "absl/time/time.h"
+#include "proto/cairn/v1/config.pb.h"
+
+namespace cairn::v1 {
+class Instance;
+}
+
+namespace cairn::server {
+
+struct InstanceHealth {
+  // Both are false for an instance that is starting, draining, or set by hand.
+  bool is_healthy = false;
+  bool has_failed = false;
+  int64_t create_revision = 0;
+  bool is_by_hand = false;      // It is draining, or somebody has set its state.
+  absl::Duration recheck = {};  // The registry needs up to this time to show a recovery.
+};
+InstanceHealth HealthOf(const v1::Instance& instance);
+
+// Looks up an instance of the guard's service. Returns nullopt if there is none.
+using FindInstanceHealth =
+    std::function<std::optional<InstanceHealth>(const v1::RolloutGuard& guard, std::string_view id)>;
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_INSTANCE_HEALTH_H_
