@@ -29,12 +29,17 @@ RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& ta
   return registry;
 }
 
-ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, const Registry& registry, Logger& log) {
+// `health` need not be constructed yet, because only a timer uses it.
+ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, const Registry& registry,
+                              const HealthService* health, Logger& log) {
   ConfigOptions config;
   config.find_instance = [&registry](const v1::RolloutGuard& guard, std::string_view id) {
     const CatalogInstancePtr instance =
         registry.FindInstance(NamespaceOrDefault(guard.service_namespace()), guard.service(), id);
     return instance == nullptr ? std::nullopt : std::optional(HealthOf(instance->shown));
+  };
+  config.has_overdue_instances = [health](const v1::RolloutGuard& guard) {
+    return health->HasOverdue({std::string(NamespaceOrDefault(guard.service_namespace())), guard.service()});
   };
   config.secret_keys = &secret_keys;
   config.on_deleted = [&log](const ConfigDeleted& deleted) {
@@ -108,7 +113,8 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
       check_targets_(CheckTargetsOf(options)),
       registry_(member.kernel, member.queries,
                 RegistryOptionsOf(options, check_targets_, member.kernel, member.random)),
-      config_(member.kernel, member.queries, ConfigOptionsOf(member.secret_keys, registry_, member.log)),
+      config_(member.kernel, member.queries,
+              ConfigOptionsOf(member.secret_keys, registry_, &health_checks_, member.log)),
       prober_(member.loop, check_targets_),
       health_checks_({.floor_percent = options.health_floor_percent,
                       .floor_is_explicit = options.health_floor_is_explicit,

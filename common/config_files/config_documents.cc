@@ -17,6 +17,7 @@
 #include "common/formats/properties_reader.h"
 #include "common/formats/several_documents.h"
 #include "common/formats/spring_profiles.h"
+#include "common/formats/text.h"
 #include "common/formats/tree_builder.h"
 #include "common/formats/tree_files.h"
 #include "common/formats/yaml_reader.h"
@@ -273,7 +274,8 @@ bool HasTypes(FileFormat format) { return format == FileFormat::kYaml || format 
 absl::StatusOr<ConfigItems> ReadDocument(std::string_view text, FileFormat format,
                                          std::map<std::string, int>* lines) {
   if (format == FileFormat::kProperties) {
-    if (absl::Status merged = formats::CheckNoConflictMark(text); !merged.ok()) return merged;
+    if (absl::Status merged = formats::CheckNoConflictMark(formats::ToUtf8(text)); !merged.ok())
+      return merged;
   }
   const absl::StatusOr<Node> root = ReadTree(text, format);
   if (!root.ok()) return root.status();

@@ -12,15 +12,20 @@
 
 namespace cairn::formats {
 
-// A line of equals signs alone passes, because people draw rules with them.
+// A line of equals signs alone passes, because people draw rules with them. So does a single mark that
+// continues a value.
 inline absl::Status CheckNoConflictMark(std::string_view text) {
+  const bool has_both = text.find("<<<<<<< ") != text.npos && text.find("\n>>>>>>> ") != text.npos;
+  std::string_view previous;
   for (int line = 1; !text.empty(); ++line) {
-    if (text.starts_with("<<<<<<< ") || text.starts_with(">>>>>>> ")) {
+    const bool is_in_value = previous.ends_with("\\\n") || previous.ends_with("\\\r\n");
+    if ((text.starts_with("<<<<<<< ") || text.starts_with(">>>>>>> ")) && (has_both || !is_in_value)) {
       return absl::InvalidArgumentError(absl::StrCat("line ", line,
                                                      ", column 1: this is a conflict mark of git. Resolve "
                                                      "the conflict, or indent the line if it is meant"));
     }
-    text.remove_prefix(std::min(text.find('\n'), text.size() - 1) + 1);
+    previous = text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1);
+    text.remove_prefix(previous.size());
   }
   return absl::OkStatus();
 }

@@ -1083,6 +1083,7 @@ components:
         dryRun: {type: boolean}
         understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
         withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
+        keepSecrets: {type: boolean, description: "The namespace's own secrets stay as they are now."}
     PublishResponse:
       type: object
       properties:
@@ -1092,6 +1093,8 @@ components:
         diff: {description: "From the base; with dry_run only.", allOf: [{$ref: '#/components/schemas/ConfigDiff'}]}
         unchanged: {type: boolean, description: "It was already so: nothing was published, and `release` is the current one."}
         warnings: {type: array, items: {type: string}, description: "Sentences for a person, for example that the new schema matches no item."}
+        olderSecrets: {type: array, items: {type: string}, description: "Of a rollback: the secrets that differ in the earlier release."}
+        featureLevel: {type: integer, minimum: 0, description: "With dry_run only: the cluster's feature level."}
     PlanImportRequest:
       type: object
       properties:
@@ -1316,6 +1319,9 @@ components:
         serviceNamespace: {type: string, description: "Empty = default."}
         maxUnhealthy: {type: integer, minimum: 0, description: "More unhealthy instances than this abort the rollout."}
         maxUnhealthyPercent: {type: number, format: double, description: "The same as a share of the instances that have been healthy on the target, 0 to 100."}
+        weighsEvidence: {type: boolean, description: "Set by the member: a step ends only when its clients have been well for a while."}
+        lostLimitIsImplied: {type: boolean, description: "Set by the member: the limit on lost clients aborts only for lasting harm."}
+        unhealthyLimitIsImplied: {type: boolean, description: "The same for unhealthy instances."}
     RolloutPlan:
       type: object
       properties:
@@ -1352,6 +1358,8 @@ components:
         undecided: {type: integer, minimum: 0, description: "Clients that have left with the target, and are neither back nor lost yet."}
         skippedSteps: {type: array, items: {type: integer, minimum: 0}, description: "Steps, counted from 0, whose percentage selected nobody."}
         clockRestarts: {type: integer, minimum: 0, description: "How often the step's time began again, because a member restarted or was lost."}
+        concern: {type: string, description: "The evidence that the step lacks, or the doubt that has restarted its time."}
+        concernedChild: {type: string, description: "The child namespace that `concern` or `reason` is about."}
     GetRolloutRequest:
       type: object
       properties:
@@ -1462,7 +1470,7 @@ components:
     RolloutWait:
       type: string
       description: "Why a rollout with `bakeS` does not advance at present."
-      enum: [ROLLOUT_WAIT_UNSPECIFIED, ROLLOUT_WAIT_PAUSED, ROLLOUT_WAIT_NO_CLIENT, ROLLOUT_WAIT_NOT_APPLIED, ROLLOUT_WAIT_MEMBER, ROLLOUT_WAIT_DEPARTURE, ROLLOUT_WAIT_GUARD]
+      enum: [ROLLOUT_WAIT_UNSPECIFIED, ROLLOUT_WAIT_PAUSED, ROLLOUT_WAIT_NO_CLIENT, ROLLOUT_WAIT_NOT_APPLIED, ROLLOUT_WAIT_MEMBER, ROLLOUT_WAIT_DEPARTURE, ROLLOUT_WAIT_GUARD, ROLLOUT_WAIT_EVIDENCE]
     ConfigClientState:
       type: string
       enum: [CONFIG_CLIENT_STATE_UNSPECIFIED, CONFIG_CLIENT_STATE_APPLIED, CONFIG_CLIENT_STATE_REJECTED]

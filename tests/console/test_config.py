@@ -121,6 +121,18 @@ def test_a_step_keeps_all_values_of_a_label(console, calls):
     console.expect("label:host=a, 50% | label:host=b, 50%")
 
 
+def test_the_dialog_proposes_a_guard(console, calls, watch):
+    name = "guarded/prod/shop"
+    calls.publish(name, {"port": "80"})
+    watch("config", namespace=name, id="a")
+    console.open("config", namespace=name, item="port")
+    console.act("Edit", {"Value": "81"})
+    assert console.act("Roll out in steps", {"Steps": "100%"}).endswith("--max-rejected 0 --bake 10m")
+    console.expect("0 of 1 selected clients", "if they keep crashing")
+    assert report(calls, name, "a", rejected=True)
+    console.expect("is aborted")
+
+
 def test_a_rollout_shows_live_counts_and_is_completed(console, calls, watch):
     name = "steps/prod/shop"
     calls.publish(name, {"port": "80"})
@@ -129,7 +141,8 @@ def test_a_rollout_shows_live_counts_and_is_completed(console, calls, watch):
     watch("config", namespace=name, id="d", zone="north")
     console.open("config", namespace=name, item="port")
     console.act("Edit", {"Value": "81"})
-    command = console.act("Roll out in steps", {"Steps": "label:canary=yes\nzone:north", "Rejections allowed": "5"})
+    by_hand = {"Steps": "label:canary=yes\nzone:north", "Rejections allowed": "5", "Minutes for each step": ""}
+    command = console.act("Roll out in steps", by_hand)
     assert command.endswith("--step label:canary=yes --step zone:north --max-rejected 5")
     console.expect("Release 2 is rolling out", "0 of 3 selected clients", "More than 5 rejections")
     assert report(calls, name, "a")

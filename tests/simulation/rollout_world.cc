@@ -42,6 +42,9 @@ struct RolloutWorld::Served final : server::Prober, server::Random {
       const auto instance = registry.FindInstance("default", guard.service(), id);
       return instance == nullptr ? std::nullopt : std::optional(server::HealthOf(instance->shown));
     };
+    options.has_overdue_instances = [this](const v1::RolloutGuard& guard) {
+      return health.HasOverdue({"default", guard.service()});
+    };
     return options;
   }
 

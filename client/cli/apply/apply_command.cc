@@ -20,6 +20,9 @@ namespace {
 struct ApplyArguments {
   std::string path;
   RunOptions run;
+  std::string wait_timeout;
+  std::vector<std::string> only;
+  bool no_rollout = false;
   bool overwrite = false;
   bool check = false;
 };
@@ -41,9 +44,16 @@ class ApplyRun {
         folder_(folder),
         options_(arguments.run),
         is_check_(arguments.check),
+        only_(arguments.only),
         plan_(MakePlan(folder, cluster,
-                       {.overwrite = arguments.overwrite, .retry = options_.retry, .records = !is_check_})) {
+                       {.overwrite = arguments.overwrite,
+                        .retry = options_.retry,
+                        .records = !is_check_,
+                        .no_rollout = arguments.no_rollout,
+                        .only = only_})) {
     options_.folder = folder.name;
+    if (!arguments.wait_timeout.empty())
+      options_.deadline = absl::Now() + PeriodOrZero(arguments.wait_timeout);
   }
 
   int Run() {
@@ -55,15 +65,19 @@ class ApplyRun {
     PrintSteps(session_, plan_);
     const std::string counts =
         absl::StrCat(CountOf(plan_.steps.size(), "step"), ", ", plan_.unchanged, " unchanged");
+    if (plan_.steps.empty() && !only_.empty())
+      return Finish("the named namespaces agree with the folder", kExitOk);
     if (plan_.steps.empty())
       return Finish(absl::StrCat("the cluster agrees with the folder: ", plan_.unchanged, " unchanged"),
                     kExitOk);
     if (is_check_) return Finish("the cluster differs from the folder: " + counts, kExitNo);
-    if (const Step* refused = Find(Step::Outcome::kRefused))
-      return Fail(absl::FailedPreconditionError("nothing is changed: " + refused->problem), AdviceOnRevert());
+    if (const Step* refused = Find(Step::Outcome::kRefused)) return Refuse(*refused);
     if (options_.dry_run) return Finish("dry run: " + counts, kExitOk);
     const absl::Status status = RunPlan(session_, options_, &plan_);
     ListRest();
+    if (!status.ok() && Find(Step::Outcome::kFailed) == nullptr)
+      return Fail(status,
+                  "see why with cairn config rollout status, and run the command again to go on waiting");
     if (!status.ok()) {
       const std::string advice =
           OutcomeUnknown(status) ? "the failed step may have happened" : NextStep(status);
@@ -73,9 +87,7 @@ class ApplyRun {
     if (const Step* aborted = Find(Step::Outcome::kAborted)) {
       return Fail(absl::AbortedError(
                       absl::StrCat("the rollout of ", aborted->name, " was aborted: ", aborted->problem)),
-                  aborted->problem == kReplacedReason ? "see the pipeline of that commit"
-                                                      : "revert or correct the commit",
-                  kExitNo);
+                  AdviceOnAbort(*aborted), kExitNo);
     }
     if (const Step* held = Find(Step::Outcome::kHeld))
       return Fail(
@@ -89,14 +101,49 @@ class ApplyRun {
   }
 
  private:
-  // A refusal elsewhere in the folder keeps a reverted release rolling out.
-  std::string AdviceOnRevert() const {
+  static std::string AdviceOnAbort(const Step& step) {
+    if (step.problem == kReplacedReason) return "see the pipeline of that commit";
+    if (step.problem == kRotatedReason)
+      return "run the command again, to roll the commit out with the new secret";
+    if (step.goes_back)
+      return "this is earlier content, so the clients may have been failing already. " + AdviceInOutage(step);
+    return absl::StrCat("revert or correct the commit. If it is the repair of an outage, add --only ",
+                        step.name, " --retry --no-rollout");
+  }
+
+  // Drift in one namespace must not keep a bad release in another. A fault in the files stops everything.
+  int Refuse(const Step& refused) {
+    const bool has_only_drift = std::ranges::all_of(plan_.steps, [](const Step& step) {
+      return step.outcome != Step::Outcome::kRefused || step.has_only_drift;
+    });
+    if (has_only_drift && !options_.dry_run) {
+      if (const absl::Status status = RunReverts(session_, options_, &plan_); !status.ok())
+        return Fail(status, NextStep(status));
+    }
+    const bool has_changed = std::ranges::any_of(plan_.steps, [](const Step& step) {
+      return step.outcome != Step::Outcome::kRefused && step.outcome != Step::Outcome::kPlanned;
+    });
+    if (has_changed) ListRest();
+    return Fail(
+        absl::FailedPreconditionError(
+            (has_changed ? "only the reverts were started: " : "nothing is changed: ") + refused.problem),
+        AdviceOnRefusal(refused));
+  }
+
+  std::string AdviceOnRefusal(const Step& refused) const {
+    if (const Step* aborted = Find(Step::Outcome::kAborted)) return AdviceOnAbort(*aborted);
     for (const Step& step : plan_.steps) {
-      if (step.is_revert && step.outcome != Step::Outcome::kRefused && !options_.dry_run)
+      if (step.is_revert && step.outcome == Step::Outcome::kPlanned && !options_.dry_run)
         return "a reverted release is still rolling out. To stop it now: cairn config rollout abort " +
                step.name;
     }
-    return "";
+    const auto is_held_back = [&refused](const Step& step) {
+      return step.action == Step::Action::kPublish && step.outcome == Step::Outcome::kPlanned &&
+             step.name != refused.name;
+    };
+    return std::ranges::any_of(plan_.steps, is_held_back)
+               ? "if another namespace is urgent, add --only NAMESPACE"
+               : "";
   }
 
   // The run that began a followed rollout may still be alive, and goes on with its older commit afterwards.
@@ -106,7 +153,7 @@ class ApplyRun {
     absl::SleepFor(absl::Seconds(3));  // That run looks at the rollout once a second.
     const absl::StatusOr<ClusterState> cluster = ReadWithProgress(session_, folder_, /*for_writing=*/false);
     if (!cluster.ok()) return cluster.status();
-    const Plan again = MakePlan(folder_, *cluster, {});
+    const Plan again = MakePlan(folder_, *cluster, {.only = only_});
     if (again.steps.empty()) return absl::OkStatus();
     return absl::AbortedError(absl::StrCat("somebody else has changed ", Printable(again.steps.front().name),
                                            " while this run was waiting"));
@@ -147,17 +194,26 @@ class ApplyRun {
   const Folder& folder_;
   RunOptions options_;
   const bool is_check_;
+  const std::vector<std::string> only_;
   Plan plan_;
 };
 
 int Apply(Session& session, const ApplyArguments& arguments) {
   if (!IsUtf8(arguments.run.message))
     return session.FailUsage(absl::InvalidArgumentError("the comment is not UTF-8"));
+  if (!arguments.wait_timeout.empty() && PeriodOrZero(arguments.wait_timeout) <= absl::ZeroDuration())
+    return session.FailUsage(
+        absl::InvalidArgumentError("--wait-timeout is no time: write it like 90s, 45m or 1d"));
   const absl::StatusOr<Folder> folder = [&] {
     Counter counter(session, "reading the folder");
     return ReadDeclarations(arguments.path, counter);
   }();
   if (!folder.ok()) return session.FailUsage(folder.status());
+  for (const std::string& name : arguments.only) {
+    if (std::ranges::count(folder->configs, name, &DeclaredConfig::name) == 0)
+      return session.FailUsage(absl::InvalidArgumentError("--only " + Quoted(name) +
+                                                          ": the folder has no such entry under configs"));
+  }
   const absl::StatusOr<ClusterState> cluster =
       ReadWithProgress(session, *folder, /*for_writing=*/!arguments.check);
   if (!cluster.ok()) return session.Fail(cluster.status());
@@ -184,6 +240,14 @@ void AddApplyCommand(CLI::App& app, Action* action) {
                                            "Check everything and show the plan; change nothing");
   CLI::Option* wait = command->add_flag("--wait", arguments->run.wait,
                                         "Follow each rollout to its end, and stop at the first abort");
+  command
+      ->add_option("--wait-timeout", arguments->wait_timeout,
+                   "Fail if the rollouts take longer, as in 45m; they go on")
+      ->needs(wait);
+  command->add_option("--only", arguments->only, "Change only this namespace; may be given more than once")
+      ->allow_extra_args(false);
+  command->add_flag("--no-rollout", arguments->no_rollout,
+                    "Give the changes to all clients at once, without a guard, as for a revert in an outage");
   command->add_flag("--check", arguments->check, "Only compare the cluster with the folder")
       ->excludes(dry_run)
       ->excludes(wait);

@@ -56,6 +56,7 @@ class NamespaceReader {
     const absl::StatusOr<v1::GetRolloutResponse> answer = config_.GetRollout(request);
     if (!answer.ok()) return answer.status();
     state_.rollout = answer->rollout();
+    state_.made_way_for_secret = MadeWayForSecret(config_, state_.rollout);
     // The rollout can have ended since the reads before. The plan then sees it running, or finds it aborted.
     for (v1::ConfigRelease& release : state_.history) {
       if (release.number() == state_.rollout.target() && state_.rollout.state() == v1::ROLLOUT_STATE_ABORTED)
@@ -156,6 +157,23 @@ absl::StatusOr<Release> FetchRelease(ConfigClient& config, const std::string& na
   return stored.status();
 }
 
+bool MadeWayForSecret(ConfigClient& config, const v1::Rollout& rollout) {
+  if (rollout.state() != v1::ROLLOUT_STATE_ABORTED) return false;
+  const absl::StatusOr<Release> next = FetchRelease(config, rollout.namespace_(), rollout.target() + 1);
+  if (!next.ok() || next->details.revision() != rollout.mod_revision() || next->details.restored() != 0)
+    return false;
+  v1::DiffReleasesRequest request;
+  request.set_namespace_(rollout.namespace_());
+  request.set_from(rollout.base());
+  request.set_to(next->details.number());
+  request.set_withhold_secrets(true);
+  const absl::StatusOr<v1::DiffReleasesResponse> answer = config.Diff(request);
+  if (!answer.ok()) return false;
+  const auto& changes = answer->diff().items();
+  return !changes.empty() &&
+         std::all_of(changes.begin(), changes.end(), [](const auto& each) { return each.after().secret(); });
+}
+
 absl::StatusOr<Rights> FetchRights(Client& client) {
   AuthClient auth(client);
   Rights rights;
@@ -209,6 +227,16 @@ absl::StatusOr<ClusterState> ReadCluster(Client& client, const Folder& folder, b
         .Read(listed != state.in_scope.configs.end() && listed->second.rolling_out(), for_writing);
   });
   if (!status.ok()) return status;
+  std::set<std::string> tenants;
+  for (size_t at = 0; at < folder.configs.size(); ++at) {
+    const DeclaredConfig& declared = folder.configs[at];
+    if (declared.rollout.has_value() && state.namespaces[at].current.content.empty())
+      tenants.insert(declared.name.substr(0, declared.name.find('/')));
+  }
+  if (tenants.empty()) return state;
+  listing = ListScope(config, {tenants.begin(), tenants.end()});
+  if (!listing.ok()) return listing.status();
+  state.in_tenants = *std::move(listing);
   return state;
 }
 

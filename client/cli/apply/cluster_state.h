@@ -21,6 +21,7 @@ struct Listing {
 
 struct ClusterState {
   Listing in_scope;
+  Listing in_tenants;  // of the namespaces that get their first content, and declare a rollout
   std::vector<NamespaceState> namespaces;  // in the order of Folder::configs
   Rights rights;                           // read only if the folder declares rights
   v1::WhoAmIResponse caller;
@@ -34,6 +35,9 @@ absl::StatusOr<ClusterState> ReadCluster(Client& client, const Folder& folder, b
 absl::StatusOr<Listing> ListScope(ConfigClient& config, const std::vector<std::string>& scope);
 // Number 0 is the current release. Returns an empty release if there is no such release.
 absl::StatusOr<Release> FetchRelease(ConfigClient& config, const std::string& name, uint64_t number);
+// True if the rollout was aborted by a release that changed only secrets. That says nothing against its
+// target.
+bool MadeWayForSecret(ConfigClient& config, const v1::Rollout& rollout);
 absl::StatusOr<Rights> FetchRights(Client& client);
 
 }  // namespace cairn::client::apply

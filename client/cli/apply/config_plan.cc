@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "client/cli/apply/plan.h"
 #include "client/cli/config/config_text.h"
 #include "client/terminal/text.h"
+#include "common/formats/spring_profiles.h"
 
 namespace cairn::client::apply {
 namespace {
@@ -33,13 +35,11 @@ std::string OriginText(const v1::ConfigRelease& release) {
 void RefuseChangeByHand(Step* step) {
   const v1::ConfigRelease& release = step->state->changed_in;
   const bool is_beyond_history = release.base() != 0 && release.base() < step->state->history.back().number();
-  step->Refuse(
-      step->declared->place,
-      absl::StrCat(is_beyond_history
-                       ? "the history is too short to show whether the current content comes from this "
-                         "folder. Apply files that agree with it first"
-                       : OriginText(release) + ", and this would undo it. Make the files agree with it",
-                   ". To replace it, ", SeenAdvice(*step, "--overwrite")));
+  step->RefuseForDrift(absl::StrCat(
+      is_beyond_history ? "the history is too short to show whether the current content comes from this "
+                          "folder. Apply files that agree with it first"
+                        : OriginText(release) + ", and this would undo it. Make the files agree with it",
+      ". To replace it, ", SeenAdvice(*step, "--overwrite")));
 }
 
 void RefuseIfAborted(Step* step) {
@@ -47,10 +47,10 @@ void RefuseIfAborted(Step* step) {
   if (aborted == 0) return;
   const v1::Rollout& rollout = step->state->rollout;
   const bool has_reason = rollout.target() == aborted && !rollout.reason().empty();
-  step->Refuse(step->declared->place,
-               absl::StrCat("release ", aborted, " had these changes, and was aborted",
-                            has_reason ? ": " + Printable(rollout.reason()) : "",
-                            ". Revert or correct them. To send them again, ", SeenAdvice(*step, "--retry")));
+  step->RefuseForDrift(absl::StrCat(
+      "release ", aborted, " had these changes, and was aborted",
+      has_reason ? ": " + Printable(rollout.reason()) : "", ". Revert or correct them. To send them again, ",
+      SeenAdvice(*step, "--retry"), step->goes_back ? ". " + AdviceInOutage(*step) : ""));
 }
 
 void CheckSecrets(Step* step, std::vector<std::string>* notes) {
@@ -138,8 +138,7 @@ class ConfigPlanner {
     const bool is_paused = rollout.wait() == v1::ROLLOUT_WAIT_PAUSED && !is_revert;
     if (!options_.overwrite && step.declared->seen != step.state->newest() &&
         (is_paused || !IsOwn(target.details))) {
-      step.Refuse(
-          step.declared->place,
+      step.RefuseForDrift(
           absl::StrCat(ReleaseText(target.details),
                        is_paused ? " is paused by " + Printable(rollout.paused_by()) : " is rolling out",
                        ". Let its rollout end first. To abort it, ", SeenAdvice(step, "--overwrite")));
@@ -154,12 +153,15 @@ class ConfigPlanner {
         state.current.details.number() != 0 && IsSame(state.current.content, declared.content);
     const bool target_agrees = state.target.has_value() && IsSame(state.target->content, declared.content);
     const bool aborts = state.target.has_value() && !target_agrees;
+    step.goes_back = agrees || HasBeenCurrent(declared, state);
+    NoteUnguardedParents(declared);
     if (aborts) PlanAbort(step, *state.target, /*is_revert=*/agrees);
     step.diff = Difference(state.current.content, declared.content);
     step.diff.set_from(state.current.details.number());
     CheckSecrets(&step, &plan_.notes);
     if (!agrees && target_agrees) {
       step.action = Step::Action::kFollow;
+      step.completes = options_.no_rollout;
     } else if (!agrees) {
       PlanPublication(&step);
     } else if (step.outcome != Step::Outcome::kRefused) {
@@ -180,16 +182,54 @@ class ConfigPlanner {
     CheckInheritedSecrets(step);
     CheckLosses(step);
     if (!options_.overwrite && !IsKnown(*step)) RefuseChangeByHand(step);
-    if (!options_.retry) RefuseIfAborted(step);
-    // Before the first content, no service runs that could judge a rollout.
+    if (!options_.retry && !(options_.no_rollout && step->goes_back)) RefuseIfAborted(step);
+    if (!declared.rollout.has_value() || options_.no_rollout) return;
     const bool is_first =
         state.current.content.empty() &&
         std::ranges::none_of(state.history, [this](const auto& release) { return IsOwn(release); });
-    if (!declared.rollout.has_value() || is_first) return;
+    // Before the first content, usually no service runs that could judge a rollout.
+    if (is_first && !JoinsSpringApplication(declared)) return;
+    if (is_first)
+      plan_.notes.push_back(absl::StrCat(
+          step->name,
+          " is new, but Spring applications may read it already, so it rolls out. If none does, add --only ",
+          step->name, " --no-rollout"));
+    if (step->goes_back)
+      plan_.notes.push_back(
+          absl::StrCat(step->name, " goes back to earlier content, in steps. ", AdviceInOutage(*step)));
     step->rollout = &*declared.rollout;
     if (declared.needs_baking_level && !cluster_.in_scope.knows_baking)
       step->Refuse(declared.place,
                    "this rollout needs feature level 12: upgrade all members, then run cairn upgrade finish");
+  }
+
+  // Spring merges several namespaces of a tenant, so an application can run before one of them exists.
+  bool JoinsSpringApplication(const DeclaredConfig& declared) const {
+    const std::vector<std::string> own = absl::StrSplit(declared.name, '/');
+    const bool is_shared = own[2] == "application";
+    const bool looks_like_spring = is_shared || own[1] == formats::kDefaultProfile ||
+                                   std::ranges::any_of(declared.whole_files, formats::IsSpringFile);
+    return std::ranges::any_of(cluster_.in_tenants.configs, [&](const auto& entry) {
+      const std::vector<std::string> other = absl::StrSplit(entry.first, '/');
+      // A namespace that has only secrets so far runs no application.
+      const auto known = index_.find(entry.first);
+      if (entry.second.release() == 0 ||
+          (known != index_.end() && cluster_.namespaces[known->second].current.content.empty()))
+        return false;
+      return other[0] == own[0] && (is_shared || other[2] == own[2]) &&
+             (looks_like_spring || other[1] == formats::kDefaultProfile);
+    });
+  }
+
+  void NoteUnguardedParents(const DeclaredConfig& child) {
+    if (!child.rollout.has_value()) return;
+    std::set<std::string> ancestors;
+    AddAncestors(child, &ancestors, /*with_pinned=*/false);
+    for (const std::string& name : ancestors) {
+      if (!folder_.configs[index_.at(name)].rollout.has_value() && unguarded_.insert(name).second)
+        plan_.notes.push_back(absl::StrCat(name, " has no rollout, so its changes reach all clients of ",
+                                           child.name, " at once"));
+    }
   }
 
   // A dry run finds these too, but not if it lacks a parent or the caller's right.
@@ -212,11 +252,13 @@ class ConfigPlanner {
     }
   }
 
-  void AddAncestors(const DeclaredConfig& child, std::set<std::string>* names) const {
+  void AddAncestors(const DeclaredConfig& child, std::set<std::string>* names,
+                    bool with_pinned = true) const {
     for (const v1::ConfigParent& parent : child.content.parents) {
       const auto found = index_.find(parent.namespace_());
-      if (found != index_.end() && names->insert(parent.namespace_()).second)
-        AddAncestors(folder_.configs[found->second], names);
+      if (found != index_.end() && (with_pinned || parent.release() == 0) &&
+          names->insert(parent.namespace_()).second)
+        AddAncestors(folder_.configs[found->second], names, with_pinned);
     }
   }
 
@@ -234,9 +276,8 @@ class ConfigPlanner {
     const v1::ConfigRelease& current = step.state->current.details;
     if (!options_.overwrite && current.number() != 0 && !IsOwn(current) &&
         step.declared->seen != step.state->newest()) {
-      step.Refuse(step.declared->place,
-                  absl::StrCat(OriginText(current), ". To keep it, remove this entry. To delete it, ",
-                               SeenAdvice(step, "--overwrite")));
+      step.RefuseForDrift(absl::StrCat(OriginText(current), ". To keep it, remove this entry. To delete it, ",
+                                       SeenAdvice(step, "--overwrite")));
     }
     for (const std::string& child : step.state->children) {
       const auto found = index_.find(child);
@@ -256,6 +297,7 @@ class ConfigPlanner {
   Plan& plan_;
   std::map<std::string, size_t> index_;  // into the folder's configs
   std::set<size_t> deleted_;
+  std::set<std::string> unguarded_;  // parents that have a note
 };
 
 }  // namespace
@@ -264,7 +306,14 @@ Plan MakePlan(const Folder& folder, const ClusterState& cluster, const PlanOptio
   Plan plan;
   plan.caller = cluster.caller;
   ConfigPlanner(folder, cluster, options, &plan).Run();
-  PlanRights(folder.rights, cluster, &plan);
+  if (options.only.empty()) {
+    PlanRights(folder.rights, cluster, &plan);
+  } else {
+    std::erase_if(plan.steps,
+                  [&options](const Step& step) { return std::ranges::count(options.only, step.name) == 0; });
+  }
+  for (const std::string& path : folder.unnamed_files)
+    plan.notes.push_back(Printable(path) + " has no effect, because no entry names it");
   std::stable_partition(plan.steps.begin(), plan.steps.end(),
                         [](const Step& step) { return step.action == Step::Action::kAbort; });
   return plan;

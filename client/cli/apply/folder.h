@@ -49,6 +49,7 @@ struct Folder {
   std::vector<std::string> scope;
   std::vector<DeclaredConfig> configs;  // parents before their children, and otherwise as in the file
   DeclaredRights rights;
+  std::vector<std::string> unnamed_files;  // as FolderFiles::Unread()
 };
 
 // INVALID_ARGUMENT: the first fault, with its file and line.

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "client/cli/apply/folder.h"
 #include "common/format_bytes.h"
 #include "common/formats/text.h"
 
@@ -22,7 +23,7 @@ std::string FolderFiles::Shown(const std::string& path) const {
   return (folder_ / path).lexically_normal().string();
 }
 
-absl::StatusOr<std::string> FolderFiles::Read(const std::string& path, size_t most_bytes) const {
+absl::StatusOr<std::string> FolderFiles::Read(const std::string& path, size_t most_bytes) {
   const auto refuse = [&](const std::string& why) {
     return absl::InvalidArgumentError(absl::StrCat("cannot read ", Shown(path), ": ", why));
   };
@@ -45,7 +46,28 @@ absl::StatusOr<std::string> FolderFiles::Read(const std::string& path, size_t mo
   // As properties or text, such a pointer would be well formed.
   if (bytes.starts_with("version https://git-lfs.github.com/spec/"))
     return refuse("it is a pointer of Git LFS. Run git lfs pull");
+  read_.insert(file);
   return bytes;
+}
+
+std::vector<std::string> FolderFiles::Unread() const {
+  namespace fs = std::filesystem;
+  constexpr size_t kMostNamed = 10;
+  std::vector<std::string> paths;
+  std::error_code error, ignored;
+  for (fs::recursive_directory_iterator entry(root_, fs::directory_options::skip_permission_denied, error);
+       !error && entry != fs::end(entry); entry.increment(error)) {
+    const fs::path& path = entry->path();
+    if (path.filename().string().starts_with('.') || fs::exists(path / kFolderFile, ignored)) {
+      entry.disable_recursion_pending();
+    } else if (!read_.contains(path) && !entry->is_symlink(ignored) && entry->is_regular_file(ignored) &&
+               (FileFormatOf(path.string()).has_value() || path.extension() == ".toml")) {
+      paths.push_back(Shown(path.lexically_relative(root_).string()));
+    }
+  }
+  std::ranges::sort(paths);
+  paths.resize(std::min(paths.size(), kMostNamed));
+  return paths;
 }
 
 std::string AsCheckedOutAnywhere(const std::string& bytes) {

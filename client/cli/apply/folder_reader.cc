@@ -80,7 +80,7 @@ void ReadRollout(YamlFile& file, const Node& node, DeclaredConfig* config) {
 // Reads one entry of `configs`.
 class ConfigReader {
  public:
-  ConfigReader(const FolderFiles& files, YamlFile& file, const Node& entry)
+  ConfigReader(FolderFiles& files, YamlFile& file, const Node& entry)
       : files_(files), file_(file), entry_(entry), section_(file, entry, entry.key) {}
 
   DeclaredConfig Read() && {
@@ -226,7 +226,7 @@ class ConfigReader {
     }
   }
 
-  const FolderFiles& files_;
+  FolderFiles& files_;
   YamlFile& file_;
   const Node& entry_;
   YamlSection section_;
@@ -318,7 +318,7 @@ bool IsInScope(const std::vector<std::string>& scope, const std::string& name_sp
 }
 
 absl::StatusOr<Folder> ReadDeclarations(const std::string& path, Counter& counter) {
-  const FolderFiles files(path);
+  FolderFiles files(path);
   const std::string file_name = files.Shown(kFolderFile);
   const absl::StatusOr<std::string> bytes = files.Read(kFolderFile, kValuesBytes);
   if (!bytes.ok()) {
@@ -354,6 +354,7 @@ absl::StatusOr<Folder> ReadDeclarations(const std::string& path, Counter& counte
   absl::StatusOr<std::vector<DeclaredConfig>> sorted = ParentsFirst(std::move(configs)).Sort();
   if (!sorted.ok()) return sorted.status();
   folder.configs = *std::move(sorted);
+  folder.unnamed_files = files.Unread();
   return folder;
 }
 

@@ -1,10 +1,12 @@
 #include "client/cli/apply/ownership.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "client/cli/apply/file_parts.h"
 #include "re2/re2.h"
 
 namespace cairn::client::apply {
@@ -78,6 +80,13 @@ bool IsKnownToFolder(const std::string& folder, const DeclaredConfig& declared, 
   return newest_applied == 0 && content.empty();
 }
 
+bool HasBeenCurrent(const DeclaredConfig& declared, const NamespaceState& state) {
+  return std::ranges::any_of(state.history,
+                             [hash = HashOf(declared.content)](const v1::ConfigRelease& release) {
+                               return WasCurrent(release) && MarkOf(release).value_or(Mark()).hash == hash;
+                             });
+}
+
 std::vector<const v1::ConfigRelease*> RecentAborts(const NamespaceState& state) {
   constexpr size_t kMost = 10;  // Each one is read whole.
   const std::set<uint64_t> failed = FailedReleases(state);
@@ -91,9 +100,16 @@ std::vector<const v1::ConfigRelease*> RecentAborts(const NamespaceState& state) 
 
 uint64_t FindAborted(const DeclaredConfig& declared, const NamespaceState& state) {
   if (declared.seen == state.newest()) return 0;
+  const auto in_parts = [&declared](const Content& content) {
+    return WithFilesInParts(content, declared.whole_files);
+  };
   for (const AbortedRelease& aborted : state.aborted) {
-    if (HasAllChanges(declared.content, aborted) && !HasAllChanges(state.current.content, aborted))
-      return aborted.number;
+    const auto is_sent_again = [&](const auto& view) {
+      const AbortedRelease viewed{aborted.number, view(aborted.base), view(aborted.content)};
+      return HasAllChanges(view(declared.content), viewed) &&
+             !HasAllChanges(view(state.current.content), viewed);
+    };
+    if (is_sent_again(std::identity()) || is_sent_again(in_parts)) return aborted.number;
   }
   const std::string hash = HashOf(declared.content);
   for (const v1::ConfigRelease& release : state.history) {
@@ -105,7 +121,9 @@ uint64_t FindAborted(const DeclaredConfig& declared, const NamespaceState& state
 }
 
 uint64_t ReplacedRelease(const NamespaceState& state) {
-  return state.target.has_value() || state.rollout.reason() == kReplacedReason ? state.rollout.target() : 0;
+  return state.target.has_value() || state.made_way_for_secret || state.rollout.reason() == kReplacedReason
+             ? state.rollout.target()
+             : 0;
 }
 
 }  // namespace cairn::client::apply

@@ -43,6 +43,7 @@ struct NamespaceState {
   std::vector<v1::ConfigRelease> history;
   v1::Rollout rollout;                  // the last one; its id is 0 if it was not read, or if there was none
   std::optional<Release> target;        // of a running rollout
+  bool made_way_for_secret = false;     // A release that changed only secrets has aborted `rollout`.
   std::optional<Content> seen;          // what was current at the release `seen`
   std::vector<AbortedRelease> aborted;  // those of RecentAborts(), if the content differs
   // These two are read only for a refusal and for a deletion.
@@ -53,6 +54,9 @@ struct NamespaceState {
 // True if replacing the current content loses no change by hand.
 bool IsKnownToFolder(const std::string& folder, const DeclaredConfig& declared, const NamespaceState& state);
 
+// True if a folder's release with the declared content has been current.
+bool HasBeenCurrent(const DeclaredConfig& declared, const NamespaceState& state);
+
 // Returns the newest few releases of folders that were aborted since a folder's last good release. It leaves
 // out those that a newer commit has replaced.
 std::vector<const v1::ConfigRelease*> RecentAborts(const NamespaceState& state);
@@ -61,8 +65,8 @@ std::vector<const v1::ConfigRelease*> RecentAborts(const NamespaceState& state);
 // release with equal content, or a recent one whose changes are all still declared.
 uint64_t FindAborted(const DeclaredConfig& declared, const NamespaceState& state);
 
-// Returns the target of the last rollout if it runs, or if a newer commit has aborted it. Otherwise returns
-// 0.
+// Returns the target of the last rollout if it runs, or if a newer commit or a secret has aborted it.
+// Otherwise returns 0.
 uint64_t ReplacedRelease(const NamespaceState& state);
 
 }  // namespace cairn::client::apply

@@ -32,6 +32,14 @@ struct Step {
   void Refuse(const std::string& place, const std::string& why) {
     if (outcome != Outcome::kRefused) problem = place + ": " + why;
     outcome = Outcome::kRefused;
+    has_only_drift = false;
+  }
+
+  // For a refusal that comes from the cluster's history, and not from a fault in the files.
+  void RefuseForDrift(const std::string& why) {
+    const bool has_no_fault = outcome != Outcome::kRefused || has_only_drift;
+    Refuse(declared->place, why);
+    has_only_drift = has_no_fault;
   }
 
   Action action = Action::kPublish;
@@ -46,13 +54,21 @@ struct Step {
   v1::ConfigDiff diff;
   const v1::RolloutPlan* rollout = nullptr;  // null: everybody gets the release at once
   bool is_revert = false;                    // Only for kAbort: no publication follows.
-  std::set<std::string> waits_for;           // The step is held while one of these namespaces rolls out.
-  uint64_t release = 0;                      // once it is published
+  bool goes_back = false;                    // The declared content is current, or has been.
+  bool completes = false;                    // Only for kFollow: everybody gets the release at once.
+  bool has_only_drift = false;
+  std::set<std::string> waits_for;  // The step is held while one of these namespaces rolls out.
+  uint64_t release = 0;             // once it is published
 
   // For rights.
   std::string change;  // such as "grant service write --name web"
   std::function<absl::Status(AuthClient&)> call;
 };
+
+// Says how a revert can pass by its rollout.
+inline std::string AdviceInOutage(const Step& step) {
+  return "In an outage, give it to all clients at once: add --only " + step.name + " --no-rollout";
+}
 
 struct Plan {
   std::vector<Step> steps;
@@ -63,9 +79,11 @@ struct Plan {
 };
 
 struct PlanOptions {
-  bool overwrite = false;  // replaces changes by hand
-  bool retry = false;      // sends an aborted release again
-  bool records = false;    // plans the steps of kRecord
+  bool overwrite = false;              // replaces changes by hand
+  bool retry = false;                  // sends an aborted release again
+  bool records = false;                // plans the steps of kRecord
+  bool no_rollout = false;             // ignores the declared rollouts
+  std::vector<std::string> only = {};  // If not empty, only these namespaces get steps.
 };
 
 // The steps have this order:

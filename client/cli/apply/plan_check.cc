@@ -111,6 +111,7 @@ class PlanChecker {
     };
     need(Step::Action::kPublish, v1::Grant::ACTION_PUBLISH, "publish");
     need(Step::Action::kAbort, v1::Grant::ACTION_ROLLOUT, "rollout");
+    if (step->completes) need(Step::Action::kFollow, v1::Grant::ACTION_ROLLOUT, "rollout");
     need(Step::Action::kDelete, v1::Grant::ACTION_APPROVE, "approve");
   }
 
@@ -159,7 +160,12 @@ class PlanChecker {
       return CheckItems(edit, step);
     }
     if (IsAboutFiles(answer.status()) || absl::IsPermissionDenied(answer.status())) {
-      step->Refuse(PlaceOfFault(*step->declared, answer.status()), MessageText(message));
+      // A guard that finds no instance refuses the start, although the service may need just this release.
+      const bool may_be_down = step->rollout != nullptr && !step->rollout->guard().service().empty() &&
+                               absl::IsFailedPrecondition(answer.status()) &&
+                               RefusedPart(answer.status()).value_or(kWholeRelease) == kWholeRelease;
+      step->Refuse(PlaceOfFault(*step->declared, answer.status()),
+                   MessageText(message) + (may_be_down ? ". " + AdviceInOutage(*step) : ""));
       return absl::OkStatus();
     }
     if (!answer.ok()) return answer.status();

@@ -1,11 +1,13 @@
 #include "client/cli/apply/plan_run.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/apply/plan_text.h"
 #include "client/cli/config/large_edits.h"
+#include "client/cli/config/rollout_text.h"
 #include "client/cli/config/rollout_watch.h"
 #include "client/terminal/text.h"
 
@@ -29,7 +31,32 @@ class PlanRunner {
   PlanRunner(Session& session, const RunOptions& options)
       : session_(session), config_(session.client()), options_(options) {}
 
+  // A rollout without clients would hold back all later steps, so the run returns to it at the end.
+  absl::Status TakeAll(std::vector<Step*> steps) {
+    for (; !steps.empty(); may_postpone_ = false) {
+      for (Step* step : steps) {
+        is_last_ = step == steps.back();
+        if (absl::Status status = Take(step); !status.ok()) {
+          if (step->outcome != Step::Outcome::kRollingOut || !absl::IsDeadlineExceeded(status))
+            step->outcome = Step::Outcome::kFailed;
+          step->problem = std::string(status.message());
+          return status;
+        }
+        if (!postponed_.contains(step)) PrintOutcome(session_, *step);
+        if (step->outcome == Step::Outcome::kAborted) return absl::OkStatus();
+      }
+      std::erase_if(steps, [this](const Step* step) {
+        return postponed_.empty() || (!postponed_.contains(step) && step->outcome != Step::Outcome::kHeld);
+      });
+      unfinished_.clear();
+    }
+    return absl::OkStatus();
+  }
+
+ private:
   absl::Status Take(Step* step) {
+    step->problem.clear();
+    if (const auto postponed = postponed_.extract(step)) return Follow(postponed.mapped(), step);
     const auto awaited = std::ranges::find_if(
         step->waits_for, [this](const std::string& name) { return unfinished_.contains(name); });
     if (awaited != step->waits_for.end()) {
@@ -45,7 +72,7 @@ class PlanRunner {
         return Publish(step);
       case Step::Action::kFollow:
         step->release = step->state->rollout.target();
-        return Follow(step->state->rollout, step);
+        return step->completes ? Complete(*step) : Follow(step->state->rollout, step);
       case Step::Action::kAbort:
         return EndRollout(*step);
       case Step::Action::kRecord:
@@ -59,7 +86,16 @@ class PlanRunner {
     return step->call(auth);
   }
 
- private:
+  absl::Status Complete(const Step& step) {
+    v1::PromoteRolloutRequest request;
+    request.set_namespace_(step.name);
+    request.set_id(step.state->rollout.id());
+    request.set_author(options_.author);
+    request.set_complete(true);
+    request.set_force(true);
+    return config_.PromoteRollout(request).status();
+  }
+
   // This names the rollout. `abort_rollout` would also end one that another pipeline has just begun.
   absl::Status EndRollout(const Step& step) {
     v1::AbortRolloutRequest request;
@@ -98,12 +134,24 @@ class PlanRunner {
     if (rollout.plan().bake_s() == 0)
       session_.Note("it has no bake time, so it waits for: cairn config rollout promote " + step->name);
     const absl::StatusOr<v1::Rollout> ended =
-        FollowRollout(session_, {.name_space = step->name, .id = rollout.id(), .is_silent = session_.json()});
+        FollowRollout(session_, {.name_space = step->name,
+                                 .id = rollout.id(),
+                                 .is_silent = session_.json(),
+                                 .deadline = options_.deadline,
+                                 .until_no_client = may_postpone_ && !is_last_});
     if (absl::IsAborted(ended.status())) return JudgeByRelease(step);
     if (!ended.ok()) return ended.status();
+    if (ended->state() == v1::ROLLOUT_STATE_RUNNING) {
+      session_.Note(
+          absl::StrCat("the rollout of ", step->name, " selects no client, so the other steps go first"));
+      unfinished_.insert(step->name);
+      postponed_[step] = rollout;
+      return absl::OkStatus();
+    }
     step->outcome =
         ended->state() == v1::ROLLOUT_STATE_ABORTED ? Step::Outcome::kAborted : Step::Outcome::kDone;
-    if (step->outcome == Step::Outcome::kAborted) step->problem = Printable(ended->reason());
+    if (step->outcome == Step::Outcome::kAborted)
+      step->problem = MadeWayForSecret(config_, *ended) ? kRotatedReason : WithChild(*ended, ended->reason());
     return absl::OkStatus();
   }
 
@@ -162,6 +210,9 @@ class PlanRunner {
   ConfigClient config_;
   const RunOptions& options_;
   std::set<std::string> unfinished_;  // namespaces that roll out, or are held
+  std::map<const Step*, v1::Rollout> postponed_;
+  bool may_postpone_ = true;
+  bool is_last_ = false;
 };
 
 }  // namespace
@@ -176,17 +227,31 @@ absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, const Step& st
 }
 
 absl::Status RunPlan(Session& session, const RunOptions& options, Plan* plan) {
-  PlanRunner runner(session, options);
-  for (Step& step : plan->steps) {
-    if (absl::Status status = runner.Take(&step); !status.ok()) {
-      step.outcome = Step::Outcome::kFailed;
-      step.problem = std::string(status.message());
-      return status;
-    }
-    PrintOutcome(session, step);
-    if (step.outcome == Step::Outcome::kAborted) break;
+  std::vector<Step*> steps;
+  steps.reserve(plan->steps.size());
+  for (Step& step : plan->steps) steps.push_back(&step);
+  return PlanRunner(session, options).TakeAll(std::move(steps));
+}
+
+absl::Status RunReverts(Session& session, const RunOptions& options, Plan* plan) {
+  std::set<std::string> refused, left_out;
+  for (const Step& step : plan->steps) {
+    if (step.outcome == Step::Outcome::kRefused) refused.insert(step.name);
   }
-  return absl::OkStatus();
+  std::vector<Step*> steps;
+  for (Step& step : plan->steps) {
+    if (step.declared == nullptr || step.action == Step::Action::kRecord || refused.contains(step.name))
+      continue;
+    // The earlier content may need what the same commit changes in a parent.
+    if (step.goes_back && std::ranges::none_of(step.waits_for, [&](const std::string& name) {
+          return left_out.contains(name);
+        })) {
+      steps.push_back(&step);
+    } else {
+      left_out.insert(step.name);
+    }
+  }
+  return PlanRunner(session, options).TakeAll(std::move(steps));
 }
 
 }  // namespace cairn::client::apply

@@ -10,11 +10,15 @@
 
 namespace cairn::client::apply {
 
+// The problem of a step whose rollout a rotation has aborted.
+inline constexpr char kRotatedReason[] = "a secret was rotated meanwhile";
+
 struct RunOptions {
   std::string folder, author, message;
   bool dry_run = false;
   bool wait = false;
-  bool retry = false;  // as in PlanOptions
+  absl::Time deadline = absl::InfiniteFuture();  // of all waiting
+  bool retry = false;                            // as in PlanOptions
 };
 
 // Publishes `edit` for the step, or only tries that.
@@ -28,6 +32,9 @@ absl::Status CheckPlan(Session& session, const RunOptions& options, Plan* plan);
 // Takes the steps in their order, and sets their outcomes. Stops at an aborted rollout, and at an error,
 // which it returns.
 absl::Status RunPlan(Session& session, const RunOptions& options, Plan* plan);
+// The same for a plan that is refused for drift. It takes only the steps that bring other namespaces back to
+// earlier content.
+absl::Status RunReverts(Session& session, const RunOptions& options, Plan* plan);
 
 }  // namespace cairn::client::apply
 

@@ -55,7 +55,7 @@ std::string StepTitle(const Step& step) {
   const std::string rollout = absl::StrCat("the rollout of release ", step.state->rollout.target());
   switch (step.action) {
     case Step::Action::kFollow:
-      return absl::StrCat("follow ", rollout, " of ", step.name);
+      return absl::StrCat(step.completes ? "complete " : "follow ", rollout, " of ", step.name);
     case Step::Action::kAbort:
       return absl::StrCat("abort ", rollout, " of ", step.name);
     case Step::Action::kRecord:

@@ -109,7 +109,9 @@ absl::StatusOr<std::string> ValueToSet(Session& session, const SetArguments& arg
 // A command that fails in a pipe, or before a redirection, leaves no input. Scripts may rely on that for
 // plain text.
 absl::Status CheckEmptyInput(Session& session, const SetArguments& arguments, const v1::ConfigItem& item) {
-  const auto is_blank = [](const std::string& text) { return absl::StripAsciiWhitespace(text).empty(); };
+  const auto is_blank = [](const std::string& text) {
+    return absl::StripAsciiWhitespace(formats::ToUtf8(text)).empty();
+  };
   if (arguments.file.empty() || !is_blank(item.value())) return absl::OkStatus();
   const absl::StatusOr<v1::ConfigItem> now = ItemNow(session, arguments);
   if (!now.ok()) return now.status();
@@ -117,8 +119,8 @@ absl::Status CheckEmptyInput(Session& session, const SetArguments& arguments, co
       (arguments.file == "-" ? "standard input" : Printable(arguments.file)) + " is empty";
   constexpr char kIfMeant[] = ". If you mean that, pass \"\" as the value";
   if (now->format() > v1::CONFIG_FORMAT_TEXT && (now->secret() || !is_blank(now->value()))) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(cause, ", and would erase the document ", Printable(item.key()), kIfMeant));
+    return absl::InvalidArgumentError(absl::StrCat(cause, ", and would erase the document ",
+                                                   Printable(item.key()), now->secret() ? "" : kIfMeant));
   }
   session.Note(absl::StrCat("warning: ", cause, ", so ", Printable(item.key()), " becomes empty", kIfMeant));
   return absl::OkStatus();

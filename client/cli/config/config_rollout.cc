@@ -89,6 +89,9 @@ int Start(Session& session, const StartArguments& arguments) {
     request.set_to(arguments.to);
     *request.mutable_rollout() = *std::move(plan);
     response = RollBack(session, request, arguments.secrets, arguments.publication.yes);
+    if (!session.json())
+      session.Note(absl::StrCat("in an outage, reach all clients at once: cairn config rollback ",
+                                request.namespace_(), " ", arguments.to, " --abort-rollout"));
   } else {
     v1::PublishRequest request;
     FillIn(arguments.publication, &request);
@@ -119,7 +122,7 @@ void AddStart(CLI::App& rollout, Action* action) {
       "A step also selects whom the steps before it select. Clients without an id are never selected.\n"
       "With --bake, the steps are 10% and 50% unless you give some, and a step of 100% follows. Unless you "
       "give\n"
-      "other limits, one rejection or more than 10% of lost clients then abort the rollout.\n\n"
+      "other limits, one rejection then aborts the rollout, and so do over 10% that keep crashing.\n\n"
       "Examples:\n"
       "  cairn config rollout start acme/prod/shop next --bake 10m --watch\n"
       "  cairn config rollout start acme/prod/shop next --step 5% --bake 10m --service shop --max-unhealthy "

@@ -356,7 +356,7 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
     PrintField(out, rollout.state() == v1::ROLLOUT_STATE_RUNNING ? "promoted" : "ended",
                absl::StrCat("by ", Printable(rollout.moved_by())));
   }
-  PrintField(out, "reason", Printable(rollout.reason()));
+  PrintField(out, "reason", WithChild(rollout, rollout.reason()));
 }
 
 std::string ProgressText(const v1::Rollout& rollout) {

@@ -16,21 +16,26 @@ namespace {
 struct OlderSecrets {
   std::vector<std::string> keys;
   bool can_keep = true;
+  uint64_t current = 0;  // the release that was compared
 };
 
 absl::StatusOr<OlderSecrets> FindOlderSecrets(ConfigClient& config, v1::RollbackRequest request) {
   request.set_dry_run(true);
-  request.set_keep_secrets(true);
-  const absl::StatusOr<v1::PublishResponse> trial = config.Rollback(request);
-  if (!trial.ok()) return trial.status();
-  OlderSecrets older;
-  for (const std::string& key : trial->older_secrets()) older.keys.push_back(Quoted(key));
-  // An older member ignores `keep_secrets`, so its difference still changes them.
-  for (const v1::ConfigItemChange& change : trial->diff().items()) {
-    if (!change.before().secret() || !change.has_after() || change.after().hidden()) continue;
-    older.keys.push_back(Quoted(change.key()));
-    older.can_keep = false;
+  absl::StatusOr<v1::PublishResponse> trial = config.Rollback(request);
+  // The earlier secrets may break the schema or lack their key, while the current ones would do.
+  if (absl::IsFailedPrecondition(trial.status()) && !request.keep_secrets()) {
+    request.set_keep_secrets(true);
+    if (auto keeping = config.Rollback(request); keeping.ok()) trial = std::move(keeping);
   }
+  if (!trial.ok()) return trial.status();
+  OlderSecrets older{.keys = {}, .current = trial->diff().from()};
+  for (const std::string& key : trial->older_secrets()) older.keys.push_back(Quoted(key));
+  if (trial->has_feature_level()) return older;
+  // An older member ignores `keep_secrets`, and names the secrets only in its difference.
+  for (const v1::ConfigItemChange& change : trial->diff().items()) {
+    if (change.before().secret() || change.after().secret()) older.keys.push_back(Quoted(change.key()));
+  }
+  older.can_keep = older.keys.empty() && !trial->diff().more();
   return older;
 }
 
@@ -85,31 +90,26 @@ absl::StatusOr<v1::PublishResponse> RollBack(Session& session, v1::RollbackReque
                                              SecretChoice choice, bool yes) {
   ConfigClient config(session.client());
   if (choice.restore) return config.Rollback(request);
+  request.set_keep_secrets(choice.keep);
   const absl::StatusOr<OlderSecrets> older = FindOlderSecrets(config, request);
-  // The current secrets may break the schema, while the earlier ones satisfy it.
-  if (!older.ok() && (choice.keep || !absl::IsFailedPrecondition(older.status()))) return older.status();
-  const auto finding = [&request](const auto& keys) {
-    return absl::StrCat("these secrets have changed since release ", request.to(), ": ",
-                        Printable(absl::StrJoin(keys, ", ")));
-  };
-  const bool has_any = older.ok() && !older->keys.empty();
+  if (!older.ok()) return older.status();
+  const bool has_any = !older->keys.empty();
+  const std::string finding = absl::StrCat("these secrets have changed since release ", request.to(), ": ",
+                                           Printable(absl::StrJoin(older->keys, ", ")));
   if (has_any && !choice.keep && session.interactive() && !yes && !request.dry_run()) {
-    choice = AskAboutSecrets(session, finding(older->keys));
+    choice = AskAboutSecrets(session, finding);
     if (!choice.keep && !choice.restore) return absl::CancelledError("not confirmed: nothing has changed");
+    request.set_keep_secrets(choice.keep);
+    request.set_base(older->current);  // The answer does not cover a secret that is rotated meanwhile.
   } else if (has_any && !choice.keep) {
-    session.Note("warning: " + finding(older->keys) +
-                 ". They get their earlier values, unless you add --keep-secrets");
+    session.Note("warning: " + finding + ". They go back too, unless you add --keep-secrets");
   } else if (has_any && older->can_keep) {
-    session.Note(finding(older->keys) + ". They keep their current values");
+    session.Note(finding + ". They stay as they are now");
   }
-  if (has_any && choice.keep && !older->can_keep)
+  if (choice.keep && !older->can_keep)
     return absl::FailedPreconditionError(
         "this member is too old to keep secrets in a rollback: upgrade it, or set them again afterwards");
-  request.set_keep_secrets(choice.keep);
-  absl::StatusOr<v1::PublishResponse> response = config.Rollback(request);
-  if (response.ok() && !has_any && !choice.keep && !response->older_secrets().empty())
-    response->add_warnings(finding(response->older_secrets()) + ". They get their earlier values");
-  return response;
+  return config.Rollback(request);
 }
 
 }  // namespace cairn::client

@@ -26,6 +26,8 @@ std::string WaitText(const v1::Rollout& rollout) {
       return "waits to see whether a client that has left comes back";
     case v1::ROLLOUT_WAIT_GUARD:
       return "waits for the guard's --within";
+    case v1::ROLLOUT_WAIT_EVIDENCE:
+      return "waits for evidence";
     default:
       return "waits";
   }
@@ -45,6 +47,8 @@ Json IdsToJson(const google::protobuf::RepeatedPtrField<std::string>& ids) {
 }
 
 void AddLimitsOnFaults(const v1::RolloutGuard& guard, Json* json) {
+  if (guard.lost_limit_is_implied()) (*json)["lost_limit_is_implied"] = true;
+  if (guard.unhealthy_limit_is_implied()) (*json)["unhealthy_limit_is_implied"] = true;
   if (guard.has_max_lost()) (*json)["max_lost"] = guard.max_lost();
   if (guard.has_max_lost_percent()) (*json)["max_lost_percent"] = guard.max_lost_percent();
   if (!guard.service().empty()) (*json)["service"] = BytesToJson(guard.service());
@@ -61,19 +65,30 @@ std::string RoughTimeText(uint32_t seconds) {
                        : absl::FormatDuration(absl::Ceil(time, absl::Minutes(1)));
 }
 
+std::string WithChild(const v1::Rollout& rollout, const std::string& text) {
+  return Printable(text.empty() || !rollout.has_concerned_child()
+                       ? text
+                       : absl::StrCat(text, " (in ", rollout.concerned_child(), ")"));
+}
+
 std::string ClockText(const v1::Rollout& rollout) {
   if (rollout.state() != v1::ROLLOUT_STATE_RUNNING || rollout.plan().bake_s() == 0) return "";
-  if (rollout.wait() != v1::ROLLOUT_WAIT_UNSPECIFIED) return WaitText(rollout);
+  const std::string concern = rollout.has_concern() ? "; " + WithChild(rollout, rollout.concern()) : "";
+  if (rollout.wait() != v1::ROLLOUT_WAIT_UNSPECIFIED) return WaitText(rollout) + concern;
   const bool is_last = rollout.step() + 1 >= static_cast<uint32_t>(rollout.plan().steps_size());
-  return absl::StrCat(is_last ? "completes in " : "next step in ", RoughTimeText(rollout.next_step_in_s()));
+  return absl::StrCat(is_last ? "completes in " : "next step in ", RoughTimeText(rollout.next_step_in_s()),
+                      concern);
 }
 
 std::vector<std::string> LimitsOnFaults(const v1::RolloutGuard& guard) {
   std::vector<std::string> limits;
   if (guard.has_max_lost()) limits.push_back(absl::StrCat("at most ", guard.max_lost(), " lost"));
   if (guard.has_max_lost_percent())
-    limits.push_back(absl::StrCat("at most ", guard.max_lost_percent(), " % lost"));
-  const std::string unhealthy = absl::StrCat(" of ", Printable(guard.service()), " unhealthy");
+    limits.push_back(absl::StrCat("at most ", guard.max_lost_percent(),
+                                  guard.lost_limit_is_implied() ? " % keep crashing" : " % lost"));
+  const std::string unhealthy =
+      absl::StrCat(" of ", Printable(guard.service()),
+                   guard.unhealthy_limit_is_implied() ? " stay unhealthy" : " unhealthy");
   if (guard.has_max_unhealthy()) limits.push_back(absl::StrCat("at most ", guard.max_unhealthy(), unhealthy));
   if (guard.has_max_unhealthy_percent())
     limits.push_back(absl::StrCat("at most ", guard.max_unhealthy_percent(), " %", unhealthy));
@@ -83,6 +98,8 @@ std::vector<std::string> LimitsOnFaults(const v1::RolloutGuard& guard) {
 void AddClockAndFaults(const v1::Rollout& rollout, Json* json) {
   Json& all = *json;
   if (rollout.plan().has_guard()) AddLimitsOnFaults(rollout.plan().guard(), &all["guard"]);
+  if (rollout.has_concern()) all["concern"] = BytesToJson(rollout.concern());
+  if (rollout.has_concerned_child()) all["concerned_child"] = rollout.concerned_child();
   all["lost"] = rollout.lost();
   all["undecided"] = rollout.undecided();
   all["lost_clients"] = IdsToJson(rollout.lost_clients());

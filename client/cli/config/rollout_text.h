@@ -21,6 +21,8 @@ std::string ClockText(const v1::Rollout& rollout);
 std::vector<std::string> LimitsOnFaults(const v1::RolloutGuard& guard);
 // Adds the clock, the faults and their limits to the object of a rollout.
 void AddClockAndFaults(const v1::Rollout& rollout, Json* json);
+// Makes the rollout's reason or concern printable, and names the child namespace that it is about.
+std::string WithChild(const v1::Rollout& rollout, const std::string& text);
 
 }  // namespace cairn::client
 

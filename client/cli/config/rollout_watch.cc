@@ -9,7 +9,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/rollout_text.h"
 #include "client/config_client.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/text.h"
@@ -27,6 +29,8 @@ constexpr int kLooksUntilOwnTotals = 3;
 constexpr std::chrono::seconds kTimeForClientsToMove{30};
 // When a member returns, the watch gives its clients this long to connect to it again.
 constexpr std::chrono::seconds kTimeForClientsToReturn{5};
+// Clients that only change their member are back within so many looks.
+constexpr int kLooksWithoutClients = 20;
 // Without this limit, a member that comes and goes would hold the watch for ever.
 constexpr int kSilencesAwaited = 3;
 
@@ -74,7 +78,8 @@ class RolloutScreen {
     progress_.reset();
     if (session_.json()) return;
     if (session_.progress() != nullptr) session_.out() << ProgressText(rollout) << '\n';
-    if (!rollout.reason().empty()) session_.out() << "reason: " << Printable(rollout.reason()) << '\n';
+    if (!rollout.reason().empty())
+      session_.out() << "reason: " << WithChild(rollout, rollout.reason()) << '\n';
     for (const std::string& rejection : rollout.rejections()) {
       session_.out() << "rejected: " << Cell(rejection) << '\n';
     }
@@ -181,11 +186,15 @@ absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchAr
   int64_t id = arguments.id;
   std::optional<uint32_t> step;
   int complete_looks = 0;
+  int lonely_looks = 0;
   bool away = false;
+  const absl::Status late = absl::DeadlineExceededError("the rollout of " + arguments.name_space +
+                                                        " has not ended in time, and goes on");
   for (;; std::this_thread::sleep_for(kBetweenLooks)) {
     const auto response = config.GetRollout(request);
     if (!response.ok()) {
       if (!IsAway(response.status())) return response.status();
+      if (absl::Now() >= arguments.deadline) return late;
       if (!std::exchange(away, true)) {
         screen.Note(absl::StrCat("no answer for now, going on: ", std::string(response.status().message())));
       }
@@ -203,6 +212,11 @@ absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchAr
     complete_looks = step == rollout.step() ? complete_looks + 1 : 1;
     step = rollout.step();
     if (rollout.state() == v1::ROLLOUT_STATE_RUNNING) {
+      if (absl::Now() >= arguments.deadline) return late;
+      const bool is_lonely =
+          rollout.wait() == v1::ROLLOUT_WAIT_NO_CLIENT && rollout.lost() + rollout.undecided() == 0;
+      lonely_looks = is_lonely ? std::min(lonely_looks + 1, complete_looks) : 0;
+      if (arguments.until_no_client && lonely_looks >= kLooksWithoutClients) return rollout;
       if (!arguments.until_applied) continue;
       // The totals lag behind the clients, so the count of looks begins again after the wait.
       if (silent_members.MayHideClients(config, arguments.name_space)) complete_looks = 0;

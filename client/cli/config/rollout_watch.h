@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "client/terminal/session.h"
 #include "proto/cairn/v1/config.pb.h"
 
@@ -17,10 +18,13 @@ struct RolloutWatchArguments {
   bool until_applied = false;
   bool reveal = false;
   bool is_silent = false;  // prints nothing to standard output
+  absl::Time deadline = absl::InfiniteFuture();
+  bool until_no_client =
+      false;  // Also ends when the step has selected nobody for a while, and has lost nobody.
 };
 
 // Returns the rollout as it was last seen, and waits while no member answers. NOT_FOUND: the namespace has
-// had no rollout. ABORTED: another rollout has begun.
+// had no rollout. ABORTED: another rollout has begun. DEADLINE_EXCEEDED: it has not ended by the deadline.
 absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchArguments& arguments);
 
 }  // namespace cairn::client

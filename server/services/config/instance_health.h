@@ -31,6 +31,8 @@ InstanceHealth HealthOf(const v1::Instance& instance);
 // Looks up an instance of the guard's service. Returns nullopt if there is none.
 using FindInstanceHealth =
     std::function<std::optional<InstanceHealth>(const v1::RolloutGuard& guard, std::string_view id)>;
+// True on the leader while an instance of the guard's service is overdue, but still listed as healthy.
+using HasOverdueInstances = std::function<bool(const v1::RolloutGuard& guard)>;
 
 }  // namespace cairn::server
 

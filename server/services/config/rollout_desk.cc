@@ -18,72 +18,16 @@ constexpr uint64_t kNoteClockEveryMs = 2'000;
 // leader that takes over within a step does not judge who has applied it.
 constexpr absl::Duration kClientsComeBack = absl::Seconds(5);
 
-// Returns the limit that `count` exceeds as a text, or "".
-std::string BrokenLimit(uint32_t count, uint32_t of, std::optional<uint32_t> most,
-                        std::optional<double> percent) {
-  if (most.has_value() && count > *most) return absl::StrCat(*most);
-  if (percent.has_value() && 100.0 * count > *percent * of) return absl::StrCat(*percent, " %");
-  return "";
-}
-
-std::string Named(const std::set<std::string>& ids, uint32_t count) {
-  return ids.empty() ? ""
-                     : absl::StrCat(": ", absl::StrJoin(ids, ", "), count > ids.size() ? " and others" : "");
-}
-
-template <typename Value>
-std::optional<Value> IfSet(bool is_set, Value value) {
-  return is_set ? std::optional(value) : std::nullopt;
-}
-
 }  // namespace
 
-std::optional<std::string> JudgeGuard(const cairn::v1::RolloutGuard& guard, const storage::RolloutSum& totals,
-                                      std::optional<uint32_t> step_over) {
-  const std::string rejections =
-      absl::StrCat(totals.rejected(), " of ", totals.selected(), " clients rejected it");
-  if (guard.has_max_rejected() && totals.rejected() > guard.max_rejected()) {
-    return absl::StrCat("guard: ", rejections, ", and at most ", guard.max_rejected(), " may");
-  }
-  if (guard.has_max_rejected_percent() && totals.selected() > 0 &&
-      100.0 * totals.rejected() > guard.max_rejected_percent() * totals.selected()) {
-    return absl::StrCat("guard: ", rejections, ", and at most ", guard.max_rejected_percent(), " % may");
-  }
-  if (step_over.has_value() && (totals.selected() == 0 ||
-                                100.0 * totals.applied() < guard.min_applied_percent() * totals.selected())) {
-    const std::string gone =
-        totals.gone() == 0 ? "" : absl::StrCat(" (", totals.gone(), " sent it and gone)");
-    return absl::StrCat("guard: ", totals.applied(), " of ", totals.selected(), " clients have applied it",
-                        gone, " ", guard.within_s(), " s after step ", *step_over + 1,
-                        " began, and at least ", guard.min_applied_percent(), " % must");
-  }
-  return std::nullopt;
-}
-
-std::optional<std::string> JudgeFaults(const cairn::v1::RolloutGuard& guard,
-                                       const storage::RolloutSum& totals, uint64_t target) {
-  const uint32_t unhealthy = totals.unhealthy(), lost = totals.lost();
-  const uint32_t of = std::max(totals.instances(), unhealthy);
-  std::string limit = BrokenLimit(unhealthy, of, IfSet(guard.has_max_unhealthy(), guard.max_unhealthy()),
-                                  IfSet(guard.has_max_unhealthy_percent(), guard.max_unhealthy_percent()));
-  if (!limit.empty()) {
-    return absl::StrCat("guard: ", unhealthy, " of ", of, " instances of ", guard.service(),
-                        " became unhealthy on release ", target, ", and at most ", limit, " may",
-                        Named(totals.unhealthy_ids(), unhealthy));
-  }
-  limit = BrokenLimit(lost, totals.reached(), IfSet(guard.has_max_lost(), guard.max_lost()),
-                      IfSet(guard.has_max_lost_percent(), guard.max_lost_percent()));
-  if (limit.empty()) return std::nullopt;
-  return absl::StrCat("guard: ", lost, " of ", totals.reached(), " clients were lost on release ", target,
-                      ", and at most ", limit, " may be", Named(totals.lost_ids(), lost));
-}
-
 RolloutDesk::RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, ConfigWatches& watches,
-                         int64_t started_ms, Propose propose, TakeBack take_back)
+                         int64_t started_ms, HasOverdueInstances has_overdue, Propose propose,
+                         TakeBack take_back)
     : kernel_(kernel),
       catalog_(catalog),
       watches_(watches),
       started_ms_(started_ms),
+      has_overdue_(std::move(has_overdue)),
       propose_(std::move(propose)),
       take_back_(std::move(take_back)) {}
 
@@ -238,41 +182,52 @@ bool RolloutDesk::IsTimeUp(const cairn::v1::RolloutGuard& guard, const Watched& 
 void RolloutDesk::Judge(const ConfigNamespace& name_space, Watched* watched) {
   const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
   const uint64_t elapsed_ms = Elapsed(name_space, watched);
-  storage::RolloutSum totals;
+  RolloutFacts facts{name_space.guard, name_space.bake_s, rollout.target()};
+  bool is_leaving = false;
   for (const auto& [member, reported] : name_space.totals) {
     if (!Counts(member) && member != 0) continue;
     if (reported.rollout() != rollout.id()) continue;
-    totals.Add(reported);
+    facts.totals.push_back(&reported);
+    is_leaving = is_leaving || !reported.leaving().empty();
   }
-  const bool time_is_up = IsTimeUp(name_space.guard, *watched, elapsed_ms, totals.leaving());
-  const std::optional<uint32_t> step_over = time_is_up ? std::optional(rollout.step()) : std::nullopt;
-  std::optional<std::string> why = JudgeGuard(name_space.guard, totals, step_over);
-  if (!why.has_value()) why = JudgeFaults(name_space.guard, totals, rollout.target());
-  if (why.has_value()) {
+  const bool time_is_up = IsTimeUp(name_space.guard, *watched, elapsed_ms, is_leaving);
+  if (time_is_up) facts.step_over = rollout.step();
+  const absl::Duration now = kernel_.loop().Now();
+  if (!ReachesMembers(name_space, *watched)) watched->missed_member_at = now;
+  facts.may_lack_clients = now - watched->missed_member_at < config_limits::kTakenForLost;
+  facts.has_overdue_instances = has_overdue_ && has_overdue_(name_space.guard);
+  const RolloutVerdict verdict = JudgeRollout(facts);
+  if (verdict.kind == RolloutVerdict::kAbort) {
     internal::ConfigCommand command;
     command.set_namespace_(name_space.name);
     internal::ConfigRolloutMove* move = command.mutable_move_rollout();
     move->set_kind(internal::ConfigRolloutMove::ABORT);
     move->set_id(rollout.id());
     move->set_author("guard");
-    move->set_reason(*why);
+    move->set_reason(verdict.why);
+    move->set_group(verdict.group);
     return EndIfLeading(name_space, watched->term, std::move(command));
   }
   if (time_is_up) watched->judged = true;
   if (name_space.guard.min_applied_percent() > 0) NoteClock(name_space, elapsed_ms, watched);
-  if (CountsFaults()) Steer(name_space, watched);
+  if (CountsFaults()) Steer(name_space, verdict, watched);
 }
 
-void RolloutDesk::Steer(const ConfigNamespace& name_space, Watched* watched) {
+bool RolloutDesk::ReachesMembers(const ConfigNamespace& name_space, const Watched& watched) const {
   const absl::Duration now = kernel_.loop().Now();
   const auto is_reached = [&](const auto& entry) {
     return entry.first == 0 || SaysNothing(entry.second) ||
            now - reached_.at(entry.first) < kLookInterval / 2;
   };
-  const bool has_settled = !watched->taken_over || now - watched->since >= kClientsComeBack;
+  const bool has_settled = !watched.taken_over || now - watched.since >= kClientsComeBack;
+  return has_settled && std::ranges::all_of(name_space.totals, is_reached);
+}
+
+void RolloutDesk::Steer(const ConfigNamespace& name_space, const RolloutVerdict& verdict, Watched* watched) {
   RolloutPilot::Decision decision = watched->pilot.Look(
-      name_space, {.now = now,
-                   .reaches_members = has_settled && std::ranges::all_of(name_space.totals, is_reached),
+      name_space, {.now = kernel_.loop().Now(),
+                   .verdict = verdict,
+                   .reaches_members = ReachesMembers(name_space, *watched),
                    .awaits_guard = name_space.guard.min_applied_percent() > 0 && !watched->judged});
   internal::ConfigCommand command;
   command.set_namespace_(name_space.name);

@@ -37,14 +37,6 @@
 
 namespace cairn::server {
 
-// Why the guard ends a rollout; nullopt: it does not. `totals` are of all members together. `step_over`: the
-// step, counted from 0, whose time is up now, so that enough clients must have applied it.
-std::optional<std::string> JudgeGuard(const cairn::v1::RolloutGuard& guard, const storage::RolloutSum& totals,
-                                      std::optional<uint32_t> step_over);
-// The same for lost clients and unhealthy instances.
-std::optional<std::string> JudgeFaults(const cairn::v1::RolloutGuard& guard,
-                                       const storage::RolloutSum& totals, uint64_t target);
-
 class RolloutDesk {
  public:
   using Propose = std::function<void(internal::ConfigCommand command)>;
@@ -54,7 +46,7 @@ class RolloutDesk {
 
   // All are borrowed. `started_ms` tells this process from earlier ones of the member.
   RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, ConfigWatches& watches, int64_t started_ms,
-              Propose propose, TakeBack take_back);
+              HasOverdueInstances has_overdue, Propose propose, TakeBack take_back);
 
   // Whether nothing is to be proposed: the catalog is not whole, or the member stops. Rollouts that are first
   // seen meanwhile began under another leader.
@@ -76,6 +68,7 @@ class RolloutDesk {
     uint64_t noted_ms = 0;
     bool judged = false;  // enough had applied it when the step's time was over
     bool aborting = false;
+    absl::Duration missed_member_at = -absl::InfiniteDuration();
     RolloutPilot pilot;
   };
   void Arm();
@@ -89,7 +82,8 @@ class RolloutDesk {
   bool Counts(uint64_t member) const;
   void ForgetUnreachable(const ConfigNamespace& name_space);
   void Judge(const ConfigNamespace& name_space, Watched* watched);
-  void Steer(const ConfigNamespace& name_space, Watched* watched);
+  bool ReachesMembers(const ConfigNamespace& name_space, const Watched& watched) const;
+  void Steer(const ConfigNamespace& name_space, const RolloutVerdict& verdict, Watched* watched);
   void EndIfLeading(const ConfigNamespace& name_space, uint64_t term, internal::ConfigCommand end);
   uint64_t Elapsed(const ConfigNamespace& name_space, Watched* watched);
   bool IsTimeUp(const cairn::v1::RolloutGuard& guard, const Watched& watched, uint64_t elapsed_ms,
@@ -100,6 +94,7 @@ class RolloutDesk {
   const ConfigCatalog& catalog_;
   ConfigWatches& watches_;
   const int64_t started_ms_;
+  const HasOverdueInstances has_overdue_;
   const Propose propose_;
   const TakeBack take_back_;
   bool paused_ = true;

@@ -30,12 +30,16 @@ uint32_t CountLostSelected(const storage::RolloutSum& sum, const std::vector<Rol
 std::set<uint64_t> MissedRuns(const ConfigNamespace& name_space, uint64_t own_member) {
   std::set<uint64_t> runs;
   for (const auto& [member, totals] : name_space.totals) {
+    for (const internal::ConfigDeparture& failing : totals.failing()) runs.insert(failing.run());
     if (member == own_member) continue;
     for (const internal::ConfigDeparture& departure : totals.departures()) runs.insert(departure.run());
   }
   const internal::ConfigRolloutProgress& progress = name_space.RolloutProgress();
   for (const internal::ConfigDeparture& departure : progress.departures()) runs.insert(departure.run());
-  for (const internal::ConfigDeparture& lost : progress.lost()) runs.insert(lost.run());
+  for (const internal::ConfigDeparture& lost : progress.lost()) {
+    runs.insert(lost.run());
+    if (lost.second_run() != 0) runs.insert(lost.second_run());
+  }
   return runs;
 }
 
@@ -45,6 +49,10 @@ uint64_t InstanceHash(std::string_view id) { return XXH3_64bits(id.data(), id.si
 
 uint64_t ConfigRunHash(uint64_t client, std::string_view run_id) {
   return XXH3_64bits_withSeed(run_id.data(), run_id.size(), client);
+}
+
+uint64_t ConfigGroupHash(std::string_view name_space) {
+  return XXH3_64bits(name_space.data(), name_space.size());
 }
 
 void RolloutFaults::Close(uint64_t run) {
@@ -63,7 +71,8 @@ void RolloutFaults::Leave(int64_t rollout, const RolloutClient& client, bool can
     return;
   }
   if (faults.departures.size() < config_limits::kGoneRemembered)
-    faults.departures.push_back({client.client, client.run, std::string(client.id), client.may_be_named});
+    faults.departures.push_back(
+        {client.client, client.run, std::string(client.id), client.may_be_named, client.group});
 }
 
 void RolloutFaults::ForgetEnded(const ConfigCatalog& catalog) {
@@ -114,11 +123,15 @@ void RolloutFaults::CountDepartures(const ConfigNamespace& name_space, const sto
   for (const auto& [member, said] : name_space.totals) {
     if (member != totals->member_id()) elsewhere.insert(said.returned().begin(), said.returned().end());
   }
+  const bool weighs_evidence = name_space.guard.weighs_evidence();
+  for (Departure& each : faults->departures)
+    each.again = each.again.value_or(weighs_evidence && sum.IsLost(each.client));
   absl::flat_hash_set<uint64_t> kept;
   std::erase_if(faults->departures, [&](const Departure& departure) {
     if (here.contains(departure.run)) return true;
     if (!closed_.contains(departure.run) && !elsewhere.contains(departure.run))
-      return sum.IsLost(departure.client) || !kept.insert(departure.run).second;
+      return sum.IsCounted(departure.client, departure.run, departure.again == true) ||
+             !kept.insert(departure.run).second;
     faults->instances.erase(departure.id);
     return true;
   });
@@ -128,6 +141,8 @@ void RolloutFaults::CountDepartures(const ConfigNamespace& name_space, const sto
     internal::ConfigDeparture& added = *totals->add_departures();
     added.set_client(departure.client);
     added.set_run(departure.run);
+    added.set_again(departure.again == true);
+    if (weighs_evidence) added.set_group(departure.group);
     if (departure.may_be_named && named < storage::config_limits::kIdsKept) added.set_id(departure.id);
   }
 }

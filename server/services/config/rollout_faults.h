@@ -27,16 +27,22 @@ namespace cairn::server {
 // Names one run of a client's program. `client` is its ConfigClientHash.
 uint64_t ConfigRunHash(uint64_t client, std::string_view run_id);
 
+// Names a namespace in what members say of a rollout.
+uint64_t ConfigGroupHash(std::string_view name_space);
+
 // One watch, as a rollout sees it.
 struct RolloutClient {
   uint64_t client = 0;
   uint64_t run = 0;
+  uint64_t group = 0;
+  absl::Duration watching_for = {};
   std::string_view id;
   // False for the client of a child. A reader of the rollout may have no right on the child.
   bool may_be_named = false;
   bool is_selected = false;
   bool has_target = false;
-  bool has_rejected = false;  // It still runs the base, so its health says nothing about the target.
+  bool has_rejected = false;   // It still runs the base, so its health says nothing about the target.
+  bool is_unanswered = false;  // It owes its report, or the answer to a ping.
 };
 
 class RolloutFaults {
@@ -45,6 +51,7 @@ class RolloutFaults {
 
   // The program has said that it ends in order.
   void Close(uint64_t run);
+  bool HasClosed(uint64_t run) const { return closed_.contains(run); }
   // The client is about to get the rollout's target, or has it.
   void NoteHealth(const ConfigNamespace& name_space, const RolloutClient& client);
   // A watch with the rollout's target has ended. `can_be_lost` is false if that says nothing about the
@@ -69,6 +76,8 @@ class RolloutFaults {
     uint64_t run = 0;
     std::string id;
     bool may_be_named = false;
+    uint64_t group = 0;
+    std::optional<bool> again = {};  // as in ConfigDeparture; decided at the next count
   };
   struct Faults {
     std::vector<Departure> departures;                       // oldest first

@@ -28,11 +28,28 @@ void DropOldLosses(const std::set<uint64_t>& still_named, ConfigRolloutProgress*
   auto& lost = *progress->mutable_lost();
   constexpr auto kKept = static_cast<int>(config_limits::kGoneNamed);
   if (lost.size() <= kKept) return;
-  const auto dropped = std::remove_if(
+  const auto dropped = std::stable_partition(
       lost.begin() + kKept, lost.end(),
-      [&still_named](const ConfigDeparture& one) { return !still_named.contains(one.client()); });
+      [&still_named](const ConfigDeparture& one) { return still_named.contains(one.client()); });
+  std::map<uint64_t, uint32_t> by_group;
+  for (auto one = dropped; one != lost.end(); ++one) by_group[one->group()] += !one->was_failing();
+  for (internal::ConfigGroupMemory& group : *progress->mutable_groups())
+    group.set_earlier_lost(group.earlier_lost() + by_group[group.group()]);
   progress->set_earlier_lost(progress->earlier_lost() + static_cast<uint32_t>(lost.end() - dropped));
   lost.erase(dropped, lost.end());
+}
+
+void AddLoss(const storage::RolloutSum& sum, const ConfigDeparture& departure,
+             ConfigRolloutProgress* progress) {
+  auto& lost = *progress->mutable_lost();
+  const auto is_same = [&departure](const ConfigDeparture& one) {
+    return one.client() == departure.client();
+  };
+  const auto earlier = departure.again() ? std::find_if(lost.begin(), lost.end(), is_same) : lost.end();
+  if (earlier != lost.end() && !earlier->was_failing()) return earlier->set_second_run(departure.run());
+  ConfigDeparture& added = (earlier != lost.end() ? *earlier : *lost.Add()) = departure;
+  added.set_was_failing(sum.WasFailing(departure.client()));
+  if (static_cast<size_t>(lost.size()) > storage::config_limits::kIdsKept) added.clear_id();
 }
 
 void RememberUnhealthy(const ConfigNamespace& name_space, ConfigRolloutProgress* progress) {
@@ -79,11 +96,13 @@ bool IsWorthANote(const ConfigRolloutProgress& noted, ConfigRolloutProgress next
 
 bool SaysNothing(const internal::ConfigTotals& totals) {
   return totals.selected() == 0 && totals.leaving().empty() && totals.departures().empty() &&
-         totals.returned().empty() && totals.instances() == 0 && !totals.has_candidates();
+         totals.returned().empty() && totals.instances() == 0 && !totals.has_candidates() &&
+         totals.groups().empty() && totals.failing().empty();
 }
 
 bool DeparturesCouldBreak(const v1::RolloutGuard& guard, const storage::RolloutSum& sum) {
-  const uint32_t undecided = sum.undecided(), worst = sum.lost() + undecided;
+  const uint32_t undecided = sum.undecided(),
+                 worst = (guard.lost_limit_is_implied() ? 0 : sum.lost()) + undecided;
   if (undecided == 0 || (!guard.has_max_lost() && !guard.has_max_lost_percent())) return false;
   return undecided >= config_limits::kGoneNamed ||  // A member may have more than it names.
          (guard.has_max_lost() && worst > guard.max_lost()) ||
@@ -101,6 +120,7 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   const ConfigRolloutProgress& noted = name_space.RolloutProgress();
   ConfigRolloutProgress progress = noted;
   Decision decision;
+  progress.mutable_groups()->Assign(conditions.verdict.memory.begin(), conditions.verdict.memory.end());
   DecideDepartures(name_space, sum, &progress);
   RememberUnhealthy(name_space, &progress);
   if (name_space.bake_s > 0) decision.promotion = Bake(name_space, sum, conditions, passed, &progress);
@@ -117,6 +137,9 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
   // A run that is back was only cut off.
   const auto is_back = [&sum](const ConfigDeparture& one) { return sum.HasReturned(one.run()); };
   lost.erase(std::remove_if(lost.begin(), lost.end(), is_back), lost.end());
+  for (ConfigDeparture& one : lost) {
+    if (sum.HasReturned(one.second_run())) one.clear_second_run();
+  }
 
   std::map<uint64_t, absl::Duration> undecided;
   std::set<uint64_t> named, newly_lost;
@@ -128,8 +151,7 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
     if (watched_ - since < config_limits::kTakenForLost) {
       *progress->add_departures() = departure;
     } else if (newly_lost.insert(departure.client()).second) {
-      ConfigDeparture& added = *lost.Add() = departure;
-      if (static_cast<size_t>(lost.size()) > storage::config_limits::kIdsKept) added.clear_id();
+      AddLoss(sum, departure, progress);
     }
   };
   progress->clear_departures();
@@ -185,16 +207,26 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamesp
     progress->set_step(rollout.step());
     progress->clear_baked_ms();
     progress->clear_clock_restarts();
+    progress->clear_concern();
   }
   if (std::exchange(step_, rollout.step()) != rollout.step())
     RestartClock(absl::Milliseconds(progress->baked_ms()));
   NoteReporters(name_space, progress);
+  const RolloutVerdict& verdict = conditions.verdict;
+  if (verdict.kind == RolloutVerdict::kDoubt) RestartClock(absl::ZeroDuration());
 
   v1::RolloutWait wait = WhyTheClockStands(name_space, sum, conditions.reaches_members);
   const bool bakes = wait == v1::ROLLOUT_WAIT_UNSPECIFIED;
   const absl::Duration bake = absl::Seconds(name_space.bake_s);
   if (std::exchange(was_baking_, bakes) && bakes) baked_ = std::min(baked_ + passed, bake);
-  const bool is_baked = bakes && baked_ >= bake;
+  const bool is_baked = bakes && baked_ >= bake && verdict.kind == RolloutVerdict::kWell;
+  if (bakes && baked_ >= bake && !is_baked) wait = v1::ROLLOUT_WAIT_EVIDENCE;
+  if (wait == v1::ROLLOUT_WAIT_EVIDENCE || verdict.kind == RolloutVerdict::kDoubt) {
+    progress->set_concern(verdict.why);
+    progress->set_concerned_group(verdict.group);
+  } else if (progress->wait() == v1::ROLLOUT_WAIT_EVIDENCE) {
+    progress->clear_concern();
+  }
   if (!is_baked) {
     unbaked_at_ = watched_;
     progress->clear_question();

@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "proto/internal/config.pb.h"
 #include "server/services/config/catalog.h"
+#include "server/services/config/rollout_verdict.h"
 
 namespace cairn::server {
 
@@ -32,6 +33,7 @@ class RolloutPilot {
  public:
   struct Conditions {
     absl::Duration now;
+    const RolloutVerdict& verdict;
     bool reaches_members = true;  // The leader reaches all members whose totals say something.
     bool awaits_guard = false;    // The guard has not judged `min_applied_percent` in this step yet.
   };

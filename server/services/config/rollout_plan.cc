@@ -37,7 +37,10 @@ void CompleteForBaking(v1::RolloutPlan* plan) {
   if (std::none_of(plan->steps().begin(), plan->steps().end(), SelectsEverybody)) add_step(100);
   v1::RolloutGuard& guard = *plan->mutable_guard();
   if (!guard.has_max_rejected() && !guard.has_max_rejected_percent()) guard.set_max_rejected(0);
-  if (!LimitsLost(guard)) guard.set_max_lost_percent(kImpliedPercent);
+  guard.set_weighs_evidence(true);
+  if (LimitsLost(guard)) return;
+  guard.set_max_lost_percent(kImpliedPercent);
+  guard.set_lost_limit_is_implied(true);
 }
 
 absl::Status CheckLimitsOnFaults(const v1::RolloutGuard& guard) {
@@ -57,12 +60,23 @@ absl::Status CompletePlan(v1::RolloutPlan* plan) {
     return absl::InvalidArgumentError(
         absl::StrCat("a step bakes for at most 7 days, and not for ", plan->bake_s(), " seconds"));
   }
+  DropEvidence(plan);
   if (plan->bake_s() > 0) CompleteForBaking(plan);
-  if (!plan->guard().service().empty() && !LimitsUnhealthy(plan->guard()))
+  if (!plan->guard().service().empty() && !LimitsUnhealthy(plan->guard())) {
     plan->mutable_guard()->set_max_unhealthy_percent(kImpliedPercent);
+    plan->mutable_guard()->set_unhealthy_limit_is_implied(true);
+    plan->mutable_guard()->set_weighs_evidence(true);
+  }
   absl::Status status = CheckLimitsOnFaults(plan->guard());
   status.Update(RolloutSelection::Of(*plan).status());
   return status;
+}
+
+void DropEvidence(v1::RolloutPlan* plan) {
+  if (!plan->has_guard()) return;
+  plan->mutable_guard()->clear_weighs_evidence();
+  plan->mutable_guard()->clear_lost_limit_is_implied();
+  plan->mutable_guard()->clear_unhealthy_limit_is_implied();
 }
 
 bool NeedsBakingLevel(const v1::RolloutPlan& plan) {

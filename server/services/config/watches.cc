@@ -24,8 +24,13 @@ struct ConfigWatches::Client : Watcher {
     return {name_space, identity.id, has.get(), applied.get(), state, reason, has_reported, is_pending};
   }
 
-  RolloutClient InRolloutOf(const std::string& rolling_out) const {
-    return {.client = client, .run = run, .id = identity.id, .may_be_named = name_space == rolling_out};
+  RolloutClient InRolloutOf(const std::string& rolling_out, absl::Duration now) const {
+    return {.client = client,
+            .run = run,
+            .group = ConfigGroupHash(name_space),
+            .watching_for = now - opened_at,
+            .id = identity.id,
+            .may_be_named = name_space == rolling_out};
   }
 
   Caller caller = Caller::Anonymous();
@@ -33,7 +38,9 @@ struct ConfigWatches::Client : Watcher {
   std::string key;      // ConfigClientKey
   uint64_t client = 0;  // ConfigClientHash
   uint64_t run = 0;     // ConfigRunHash
+  absl::Duration opened_at;
   bool has_run_id = false;
+  bool has_had_target = false;  // of any rollout
   bool counts_by_user = false;
   std::string name_space;
   ConfigIdentity identity;
@@ -76,7 +83,8 @@ ConfigWatches::ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& v
       header_(std::move(header)),
       wall_clock_ms_(std::move(wall_clock_ms)),
       reports_(catalog),
-      faults_(std::move(find_instance)),
+      faults_(find_instance),
+      evidence_(catalog, faults_, std::move(find_instance)),
       steps_(catalog, secrets, [this](Revision revision) { return header_(revision, TellAgeMs()); }) {}
 
 ConfigWatches::~ConfigWatches() { EndAll(TableFeed::Stopping()); }
@@ -103,6 +111,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
   watcher->client = ConfigClientHash(watcher->key);
   watcher->run = ConfigRunHash(watcher->client, request.client().run_id());
   watcher->has_run_id = !request.client().run_id().empty();
+  watcher->opened_at = ports_.loop.Now();
   watcher->sink = sink;
   watcher->holding = std::move(place.holding);
   watcher->client_name = request.client_name();
@@ -140,20 +149,29 @@ void ConfigWatches::OnRemoved(Watcher& removed, bool client_left) {
 }
 
 // The next look of the rollout could be too late, because the instance may have failed by then.
-void ConfigWatches::NoteHealth(const Client& watcher) {
+void ConfigWatches::NoteHealth(Client& watcher, const ConfigView* before) {
   for (const ConfigChain::Given& given : watcher.given) {
     const ConfigNamespace* rolling_out = catalog_.Find(given.target.name_space);
-    if (rolling_out != nullptr && rolling_out->rolling_out() && watcher.has->Has(given.target))
-      faults_.NoteHealth(*rolling_out, watcher.InRolloutOf(rolling_out->name));
+    if (rolling_out == nullptr || !rolling_out->rolling_out() || !watcher.has->Has(given.target)) continue;
+    watcher.has_had_target = true;
+    const absl::Duration now = ports_.loop.Now();
+    const RolloutClient client = watcher.InRolloutOf(rolling_out->name, now);
+    faults_.NoteHealth(*rolling_out, client);
+    evidence_.NoteTarget(*rolling_out, client, before != nullptr && !before->Has(given.target), now);
   }
 }
 
 void ConfigWatches::NoteDeparture(const Client& watcher) {
+  const absl::Duration now = ports_.loop.Now();
+  // A resumed watch does not show how old its run is.
+  if (watcher.has_run_id && !watcher.identity.id.empty() && !watcher.has_had_target &&
+      watcher.after == Revision(0))
+    evidence_.NoteEnd(watcher.name_space, watcher.InRolloutOf("", now), now);
   for (const ConfigChain::Given& given : watcher.given) {
     if (!watcher.has->Has(given.target)) continue;
     // A rejection counts by itself. A watch without a run id and without reports may be a person's.
     const bool can_be_lost = !Rejects(watcher, given.rollout) && (watcher.has_run_id || watcher.has_reported);
-    faults_.Leave(given.rollout, watcher.InRolloutOf(given.target.name_space), can_be_lost);
+    faults_.Leave(given.rollout, watcher.InRolloutOf(given.target.name_space, now), can_be_lost);
   }
 }
 
@@ -183,6 +201,7 @@ void ConfigWatches::Refresh(const std::string& name) {
 void ConfigWatches::OnChanged(const std::set<std::string>& changed) {
   if (!ready()) return;
   reports_.ForgetEnded();
+  evidence_.ForgetEnded();
   if (!changed.empty()) faults_.ForgetEnded(catalog_);
   std::set<std::string> names;
   for (const std::string& name : changed) {
@@ -196,6 +215,7 @@ void ConfigWatches::OnChanged(const std::set<std::string>& changed) {
 void ConfigWatches::OnRead() {
   SetReady(true);
   reports_.ForgetEnded();
+  evidence_.ForgetEnded();
   faults_.ForgetEnded(catalog_);
   for (const auto& [name, group] : groups_) Refresh(name);
   PlaceWaiting();
@@ -257,7 +277,7 @@ bool ConfigWatches::Deliver(Watcher& served) {
     const ConfigWatchStepPtr step = watcher.step;
     const auto& part = step->parts[watcher.next_part++];
     if (watcher.next_part == step->parts.size()) {
-      watcher.has = std::move(watcher.to.view);
+      const ConfigViewPtr before = std::exchange(watcher.has, std::move(watcher.to.view));
       watcher.withheld = std::move(watcher.to.withheld);
       watcher.withheld_is_unknown = false;
       watcher.revision = step->revision;
@@ -265,7 +285,7 @@ bool ConfigWatches::Deliver(Watcher& served) {
       watcher.next_part = 0;
       watcher.state = cairn::v1::CONFIG_CLIENT_STATE_UNSPECIFIED;
       watcher.reason.clear();
-      NoteHealth(watcher);
+      NoteHealth(watcher, before.get());
     }
     Send(watcher, part);
   }
@@ -470,10 +490,11 @@ void ConfigWatches::CountFaults(const ConfigNamespace& name_space, internal::Con
   const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
   const ReleaseName target{name_space.name, rollout.target()};
   const bool could_skip = name_space.bake_s > 0 && totals->selected() == 0 && name_space.selection != nullptr;
+  const absl::Duration now = ports_.loop.Now();
   std::vector<RolloutClient> clients;
   ForEachClient(name_space.name, [&](const Client& watcher) {
     if (watcher.identity.id.empty()) return;
-    RolloutClient& client = clients.emplace_back(watcher.InRolloutOf(name_space.name));
+    RolloutClient& client = clients.emplace_back(watcher.InRolloutOf(name_space.name, now));
     client.is_selected = IsSelected(watcher, name_space);
     client.has_target = client.is_selected && watcher.has != nullptr && watcher.has->Has(target);
     client.has_rejected = client.has_target && Rejects(watcher, rollout.id());
@@ -482,11 +503,13 @@ void ConfigWatches::CountFaults(const ConfigNamespace& name_space, internal::Con
     const bool owes_report = client.is_selected && watcher.has_run_id && !client.has_rejected &&
                              !reports_.HasApplied(rollout.id(), watcher.client) &&
                              !(client.has_target && watcher.state == cairn::v1::CONFIG_CLIENT_STATE_APPLIED);
-    if (name_space.bake_s > 0 && (is_silent || owes_report)) totals->set_unanswered(totals->unanswered() + 1);
+    client.is_unanswered = is_silent || owes_report;
+    if (name_space.bake_s > 0 && client.is_unanswered) totals->set_unanswered(totals->unanswered() + 1);
     if (could_skip && name_space.selection->IsCandidate(rollout.step(), watcher.identity))
       totals->set_has_candidates(true);
   });
   faults_.Count(name_space, clients, totals);
+  evidence_.Count(name_space, clients, now, totals);
 }
 
 bool ConfigWatches::HasClientWithInstance(const std::string& name_space,

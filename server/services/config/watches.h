@@ -28,6 +28,7 @@
 #include "server/services/config/catalog.h"
 #include "server/services/config/client_counts.h"
 #include "server/services/config/config.h"
+#include "server/services/config/rollout_evidence.h"
 #include "server/services/config/rollout_faults.h"
 #include "server/services/config/rollout_reports.h"
 #include "server/services/config/view.h"
@@ -104,7 +105,7 @@ class ConfigWatches final : public TableWatches {
   void OnRemoved(Watcher& watcher, bool client_left) override;
 
   void Begin(Client& watcher);
-  void NoteHealth(const Client& watcher);
+  void NoteHealth(Client& watcher, const ConfigView* before);
   void NoteDeparture(const Client& watcher);
   bool Rejects(const Client& watcher, int64_t rollout) const;
   // Returns true if the run watches here.
@@ -128,6 +129,7 @@ class ConfigWatches final : public TableWatches {
   const std::function<int64_t()> wall_clock_ms_;
   RolloutReports reports_;
   RolloutFaults faults_;
+  RolloutEvidence evidence_;
   DepartedClients departed_;
   ConfigWatchSteps steps_;
   std::map<std::string, std::shared_ptr<Namespace>> groups_;

@@ -77,6 +77,8 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   // No check is run any more.
   void Stop();
 
+  // True on the leader while the expiry of an instance of the service waits.
+  bool HasOverdue(const ServiceName& service) const { return ttl_witnesses_.HasOverdue(service); }
   HealthCheckStats stats() const;
   void AddMetrics(MetricFamilies* out) const;
 

@@ -29,6 +29,9 @@ class TtlWitnesses final : private ExpiryJudge {
   ~TtlWitnesses() override { kernel_.SetExpiryJudge(nullptr); }
 
   void OnChanged(const InstanceChanged& change);
+  bool HasOverdue(const ServiceName& name) const {
+    return services_.contains(name) && !services_.at(name).due.empty();
+  }
 
  private:
   using Times = HeartbeatClock::Times;

@@ -101,6 +101,7 @@ ClientError MoveRollout(const ConfigRolloutMove& move, ConfigTables* tables, Con
       rollout->set_mod_revision(tables->revision());
       break;
     default:
+      rollout->set_concerned_group(move.group());
       EndRollout(cairn::v1::ROLLOUT_STATE_ABORTED, move.author(), move.reason(), tables, head);
       break;
   }

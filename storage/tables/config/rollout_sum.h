@@ -68,12 +68,27 @@ class RolloutSum {
   bool HasReturned(uint64_t run) const { return returned_.contains(run); }
   bool IsLost(uint64_t client) const { return lost_by_.contains(client); }
   bool IsUndecided(const cairn::internal::ConfigDeparture& departure) const {
-    return !HasReturned(departure.run()) && !IsLost(departure.client());
+    return !HasReturned(departure.run()) &&
+           !IsCounted(departure.client(), departure.run(), departure.again());
   }
+  // True if the list of lost clients would not change by this run's loss.
+  bool IsCounted(uint64_t client, uint64_t run, bool again) const {
+    return IsLost(client) &&
+           (!again || lost_runs_.contains(run) || lost_twice_.contains(client) || WasFailing(client));
+  }
+  // True if the client was failing without the target, and has not recovered.
+  bool WasFailing(uint64_t client) const {
+    const auto [first, last] = failing_.equal_range(client);
+    return std::any_of(first, last, [this](const auto& entry) { return !HasReturned(entry.second); });
+  }
+  // The runs of those clients, by client.
+  const std::multimap<uint64_t, uint64_t>& failing() const { return failing_; }
+  // By run.
+  const std::map<uint64_t, cairn::internal::ConfigDeparture>& departures() const { return departures_; }
   // The number of clients that have left, and are neither back nor lost.
   uint32_t undecided() const {
-    return static_cast<uint32_t>(std::ranges::count_if(
-        departures_, [this](const auto& one) { return !HasReturned(one.first) && !IsLost(one.second); }));
+    return static_cast<uint32_t>(
+        std::ranges::count_if(departures_, [this](const auto& one) { return IsUndecided(one.second); }));
   }
   // Counts everything that could speak against a promotion.
   uint32_t faults() const { return rejected_ + lost_ + unhealthy_ + undecided(); }
@@ -98,14 +113,17 @@ class RolloutSum {
 
   void AddLosses(const cairn::internal::ConfigTotals& totals) {
     for (const auto* departures : {&totals.departures(), &totals.progress().departures()}) {
-      for (const auto& departure : *departures) departures_.emplace(departure.run(), departure.client());
+      for (const auto& departure : *departures) departures_.emplace(departure.run(), departure);
     }
+    for (const auto& each : totals.failing()) failing_.emplace(each.client(), each.run());
     unanswered_ += totals.unanswered();
     returned_.insert(totals.returned().begin(), totals.returned().end());
     lost_selected_ += totals.lost_selected();
     lost_ += totals.progress().earlier_lost() + static_cast<uint32_t>(totals.progress().lost_size());
     for (const auto& lost : totals.progress().lost()) {
       lost_by_.insert(lost.client());
+      lost_runs_.insert(lost.run());
+      if (lost.second_run() != 0) lost_twice_.insert(lost.client());
       AddId(lost.id(), &lost_ids_);
     }
   }
@@ -133,7 +151,10 @@ class RolloutSum {
   uint32_t unhealthy_ = 0;
   uint32_t instances_ = 0;
   uint32_t unanswered_ = 0;
-  std::map<uint64_t, uint64_t> departures_;  // the client of each run
+  std::map<uint64_t, cairn::internal::ConfigDeparture> departures_;
+  std::multimap<uint64_t, uint64_t> failing_;
+  std::set<uint64_t> lost_runs_;
+  std::set<uint64_t> lost_twice_;
   std::set<uint64_t> returned_;
   std::set<uint64_t> lost_by_;
   std::set<uint64_t> unhealthy_by_;

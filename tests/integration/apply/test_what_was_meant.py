@@ -14,7 +14,7 @@ from harness.logins import SECONDS
 CONFLICT = "a=1\n<<<<<<< HEAD\nb=2\n=======\nc=3\n>>>>>>> topic\n"
 
 
-@pytest.mark.parametrize("nothing", ["", "\n"])
+@pytest.mark.parametrize("nothing", ["", "\n", "\ufeff\r\n"])
 def test_an_empty_pipe_does_not_erase_a_document(folder, nothing):
     pipe = ("set", "application.yml", "--file", "-", "--format", "yaml")
     assert "warning" in folder.config(*pipe, stdin=nothing), "a new document may be empty"
@@ -66,6 +66,17 @@ def test_a_rollback_names_rotated_secrets_and_can_keep_them(rotated):
     assert warning in rotated.config("rollback", 2)
     assert rotated.values() == {"port": "old", "password": "old"}
     assert "warning" not in rotated.config("rollback", 4, "--restore-secrets")
+
+
+def test_a_secret_that_was_added_removed_or_inherited_is_named_too(rotated):
+    assert '"password"' in rotated.config("rollback", 1, "--keep-secrets")
+    assert rotated.values() == {"port": "old", "password": "new"}
+    rotated.set_secret("password", "newest", name=f"{rotated.shop}-base")
+    rotated.config("parents", f"{rotated.shop}-base")
+    rotated.config("remove", "password")
+    said = rotated.config("rollback", 2, "--keep-secrets")
+    assert '"password"' in said and "inherited secrets" in said
+    assert rotated.values() == {"port": "old"}
 
 
 def test_a_secret_with_the_same_value_is_not_named(rotated):

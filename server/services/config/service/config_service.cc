@@ -14,7 +14,8 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, const
           [this](storage::Revision revision, uint64_t age_ms) { return store_.Header(revision, age_ms); },
           options.find_instance, options.wall_clock_ms),
       clients_(store_, rights_, secrets_, watches_, queries),
-      rollouts_(store_, rights_, secrets_, watches_, queries, options.wall_clock_ms()),
+      rollouts_(store_, rights_, secrets_, watches_, queries, options.wall_clock_ms(),
+                options.has_overdue_instances),
       removals_(store_, rights_, options.on_deleted) {
   store_.feed().Start();
 }

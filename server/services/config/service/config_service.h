@@ -28,6 +28,7 @@ struct ConfigOptions {
   const SecretKeysInUse* secret_keys = nullptr;
   // May be empty: then no client has an instance.
   FindInstanceHealth find_instance;
+  HasOverdueInstances has_overdue_instances;  // may be empty
 };
 
 class ConfigService final : public Config, private TableFeed::Owner {

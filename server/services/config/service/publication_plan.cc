@@ -1,6 +1,7 @@
 #include "server/services/config/service/publication_plan.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -71,7 +72,7 @@ struct Planner : PlanSources {
     return absl::FailedPreconditionError(absl::StrCat(
         name, ": rollout ", rollout.id(), " of release ", rollout.target(), ", begun by ",
         rollout.author().empty() ? "somebody" : rollout.author(), ", is in step ", rollout.step() + 1, " of ",
-        rollout.steps(), ": promote or abort it first, or publish with abort_rollout"));
+        rollout.steps(), ": promote or abort it first, or publish with abort_rollout (--abort-rollout)"));
   }
 
   absl::Status ComposeRelease() {
@@ -203,17 +204,42 @@ struct Planner : PlanSources {
     return absl::OkStatus();
   }
 
+  std::set<std::string_view> KeysOfSecrets() const {
+    std::set<std::string_view> keys;
+    for (const Candidate* side : {&plan.before, &plan.after}) {
+      for (const auto& [key, item] : side->items) {
+        if (item->secret()) keys.insert(key);
+      }
+    }
+    return keys;
+  }
+
+  void WarnOfInheritedSecrets() {
+    if (SameParents(plan.before.parents, plan.after.parents)) return;
+    const auto has_secrets = [this](const std::string& of) {
+      return of != name && !store.catalog().HeadOf(of).secret_keys().empty();
+    };
+    if (std::ranges::any_of(store.catalog().AncestryOf(name), has_secrets))
+      Warn(plan, {"the parents go back too, so inherited secrets may vanish or get earlier values: check "
+                  "cairn config parents " +
+                  name});
+  }
+
   absl::Status ComposeRollback() {
     plan.restored = Kept(wish.command.restore());
     if (plan.restored == nullptr) return store.WhyMissing(name, wish.command.restore());
     plan.after = CandidateOf(plan.restored.get());
+    WarnOfInheritedSecrets();
     bool keeps_any = false;
-    for (auto& [key, item] : plan.after.items) {
-      const v1::ConfigItem* now = plan.before.Find(key);
-      if (now == nullptr || !now->secret() || item->hidden() || storage::SameItem(*now, *item)) continue;
-      if (!secrets.KnowsEqual(wish.caller, name, *now, *item)) plan.older_secrets.emplace_back(key);
+    for (const std::string_view key : KeysOfSecrets()) {
+      const v1::ConfigItem *now = plan.before.Find(key), *earlier = plan.after.Find(key);
+      const bool is_in_both = now != nullptr && earlier != nullptr;
+      if (is_in_both && storage::SameItem(*now, *earlier)) continue;
+      if (!is_in_both || !secrets.KnowsEqual(wish.caller, name, *now, *earlier))
+        plan.older_secrets.emplace_back(key);
       if (!wish.keep_secrets) continue;
-      item = now;
+      plan.after.items.erase(key);
+      if (now != nullptr) plan.after.items.emplace(key, now);
       keeps_any = true;
     }
     if (!keeps_any) return absl::OkStatus();
@@ -265,6 +291,8 @@ struct Planner : PlanSources {
 
 }  // namespace
 
+// Publisher has checked the request's form, a rollout's plan and their rights before. Afterwards, the checks
+// of every write apply, such as quotas, and so does the limit on the history.
 PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& wish) {
   auto plan = std::make_shared<PublicationPlan>();
   Planner planner{sources, wish, *plan};

@@ -134,8 +134,14 @@ void Publisher::CheckRolloutPlan(const CallPtr& call) {
   rollouts_.CheckPlanInCluster(call->caller, call->name, call->rollout, Then(call, &Publisher::Enqueue));
 }
 
-// Only a publication on top of whatever is current waits for the others.
 void Publisher::Enqueue(const CallPtr& call) {
+  // For such a plan, the stage before has caught up with the feature level.
+  if (call->rollout.guard().weighs_evidence() &&
+      store_.kernel().store().level() < storage::Level::kFairGuards) {
+    DropEvidence(&call->rollout);
+    call->command.set_plan(call->rollout.SerializeAsString());
+  }
+  // Only a publication on top of whatever is current waits for the others.
   if (call->base.has_value() || call->command.has_draft() || call->dry_run) return Plan(call);
   queue_.Enter(call->name, [this, call](const absl::Status& status) {
     call->holds_queue = status.ok();
@@ -190,6 +196,11 @@ void Publisher::Propose(const CallPtr& call) {
   call->plan.reset();  // It holds whole releases, and many calls may wait for the log.
   store_.Propose(
       call->caller, std::move(command), [this, call](const auto& result, storage::Revision revision) {
+        if (call->keep_secrets && result.status() == ConfigStatus("", ClientError::kRequestTooLarge)) {
+          return call->Answer(absl::FailedPreconditionError(
+              "nothing is published, because a rollback that keeps secrets must fit --max-request-bytes: let "
+              "it restore the secrets, and then set them again"));
+        }
         if (!result.ok()) {
           // Another release, rollout or edit came first. A new plan builds on it, or says what it was.
           const bool was_overtaken = absl::IsAborted(result.status()) ||
@@ -212,6 +223,7 @@ void Publisher::ShowPlan(const CallPtr& call) {
   plan.preview->mutable_release()->clear_schema_part();  // A new schema is not in the store.
   v1::PublishResponse response = ResponseFor(*call, *plan.preview);
   *response.mutable_header() = store_.Header();
+  response.set_feature_level(storage::NumberOf(plan.level));
   response.mutable_release()->set_schema(plan.after.schema);
   if (!response.unchanged()) {
     response.mutable_release()->clear_state();

@@ -34,7 +34,9 @@ bool NamesHiddenConfig(const std::string& rejection, const Visible& visible) {
   return false;
 }
 
-void HideRejections(const Visible& visible, v1::Rollout* rollout) {
+void HideChildren(const Visible& visible, v1::Rollout* rollout) {
+  if (rollout->has_concerned_child() && !visible.Config(rollout->concerned_child()))
+    rollout->clear_concerned_child();
   auto& rejections = *rollout->mutable_rejections();
   const auto is_hidden = [&visible](const std::string& one) { return NamesHiddenConfig(one, visible); };
   rejections.erase(std::remove_if(rejections.begin(), rejections.end(), is_hidden), rejections.end());
@@ -47,11 +49,12 @@ absl::Status CheckAnswersOnInstances(const v1::Rollout& asked, const MemberAnswe
     all_answered = all_answered && answer.ok();
   }
   const v1::RolloutGuard& guard = asked.plan().guard();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "no client of ", asked.namespace_(), all_answered ? "" : " at the members that answer",
-      " has the id of an instance of the service ", QuotedInMessage(guard.service()), " in the namespace ",
-      std::string(NamespaceOrDefault(guard.service_namespace())),
-      ", so the guard would see nothing: compare cairn config clients with cairn service discover"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("no client of ", asked.namespace_(), all_answered ? "" : " at the members that answer",
+                   " has the id of an instance of the service ", QuotedInMessage(guard.service()),
+                   " in the namespace ", std::string(NamespaceOrDefault(guard.service_namespace())),
+                   ", so the guard would see nothing: compare cairn config clients with cairn service "
+                   "discover. If the service is down, publish or roll back without a rollout"));
 }
 
 // Returns why the move does not fit the rollout that runs.
@@ -91,13 +94,13 @@ absl::Status CheckMove(const ConfigNamespace& name_space, internal::ConfigRollou
 }  // namespace
 
 Rollouts::Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
-                   MemberQueries& queries, int64_t started_ms)
+                   MemberQueries& queries, int64_t started_ms, HasOverdueInstances has_overdue)
     : store_(store),
       rights_(rights),
       secrets_(secrets),
       watches_(watches),
       queries_(queries),
-      desk_(store.kernel(), store.catalog(), watches, started_ms,
+      desk_(store.kernel(), store.catalog(), watches, started_ms, std::move(has_overdue),
             std::bind_front(&ConfigStore::ProposeUnwaited, &store),
             [this](raft::NodeId member, const ClientReport& applied) {
               queries_.Ask(
@@ -207,7 +210,7 @@ std::string Rollouts::AnswerHasInstance(std::string_view question) const {
 v1::Rollout Rollouts::Shown(const std::string& name, const internal::ConfigHead& head, const Caller& caller,
                             bool reveal_reasons) const {
   v1::Rollout shown = ShownRollout(store_.catalog(), name, head);
-  HideRejections(store_.kernel().VisibleTo(caller, internal::CONFIG_READ), &shown);
+  HideChildren(store_.kernel().VisibleTo(caller, internal::CONFIG_READ), &shown);
   for (std::string& rejection : *shown.mutable_rejections())
     ShowReason(secrets_, caller, reveal_reasons, &rejection);
   return shown;

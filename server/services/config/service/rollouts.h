@@ -22,7 +22,7 @@ struct MoveTerms {
 class Rollouts : public ServicePart {
  public:
   Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
-           MemberQueries& queries, int64_t started_ms);
+           MemberQueries& queries, int64_t started_ms, HasOverdueInstances has_overdue);
 
   void Stop() { queries_.SetHandler(QueryKind::kConfigHasInstance, nullptr); }
   RolloutDesk& desk() { return desk_; }

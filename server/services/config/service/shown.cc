@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/services/config/rollout_faults.h"
 #include "storage/tables/config/limits.h"
 #include "storage/tables/config/rollout_sum.h"
 
@@ -22,6 +23,7 @@ void ShowClock(const internal::ConfigRolloutRecord& record, const internal::Conf
     shown->set_next_step_in_s(bake_s - std::min(static_cast<uint32_t>(progress.baked_ms() / 1000), bake_s));
     shown->set_wait(progress.wait());
     shown->set_clock_restarts(progress.clock_restarts());
+    if (!progress.concern().empty()) shown->set_concern(progress.concern());
   }
   // The leader notes these changes only with its next look.
   if (shown->wait() == v1::ROLLOUT_WAIT_PAUSED) shown->clear_wait();
@@ -97,6 +99,13 @@ v1::Rollout ShownRollout(const ConfigCatalog& catalog, const std::string& name, 
     sum.FillIn(&shown);
     shown.set_undecided(sum.undecided());
     ShowClock(record, is_known ? name_space->RolloutProgress() : internal::ConfigRolloutProgress(), &shown);
+  }
+  const uint64_t group = name_space != nullptr && shown.has_concern()
+                             ? name_space->RolloutProgress().concerned_group()
+                             : record.concerned_group();
+  if (group == 0 || group == ConfigGroupHash(name)) return shown;
+  for (const auto& [child, unused] : catalog.namespaces()) {
+    if (ConfigGroupHash(child) == group) shown.set_concerned_child(child);
   }
   return shown;
 }

@@ -92,6 +92,8 @@ export interface Guard {
   service?: string;
   maxUnhealthy?: number;
   maxUnhealthyPercent?: number;
+  lostLimitIsImplied?: boolean;
+  unhealthyLimitIsImplied?: boolean;
 }
 
 export interface Rollout {
@@ -124,6 +126,8 @@ export interface Rollout {
   pausedBy: string;
   skippedSteps: number[];
   clockRestarts: number;
+  concern?: string;
+  concernedChild?: string;
 }
 
 export interface Description {

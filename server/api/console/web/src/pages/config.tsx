@@ -1,12 +1,13 @@
 // One configuration: its items with their origins, its drafts and its history.
 import { useState } from "preact/hooks";
-import { AUTHOR, config, type Description, type Item, type Release, type Seen, WITHHOLD } from "../api/config";
+import { AUTHOR, config, type Description, diffOf, type Item, type Release, type Seen, WITHHOLD } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
 import { useMay } from "../api/rights";
 import { cairn } from "../command";
 import { lastWord, plural, time } from "../format";
 import { go, href, hrefWith, type Params } from "../route";
 import { Action } from "../ui/action";
+import { ConfigDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
 import { type Column, Pager, Table } from "../ui/table";
 import { Clients, clientsVerdict, Rejections, RevealReasons } from "./config_clients";
@@ -121,6 +122,11 @@ function ItemPanel({ namespace, item, seen }: { namespace: string; item: Item; s
       </div>
     </Panel>
   );
+}
+
+function Changes(request: { namespace: string; from: string; to: string }) {
+  const query = useQuery([request], () => diffOf(request), ONCE);
+  return <Loaded query={query}>{(diff) => <ConfigDiff diff={diff} />}</Loaded>;
 }
 
 function History({ summary, before }: { summary: Description["summary"]; before?: string }) {

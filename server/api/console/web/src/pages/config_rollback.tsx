@@ -12,7 +12,13 @@ interface Rollback {
   base: string;
 }
 
-const replacesSecret = ({ before, after }: Diff["items"][number]) => before?.secret && after && !after.hidden;
+interface Published {
+  release: Release;
+  warnings: string[];
+  unchanged: boolean;
+}
+
+const replacesSecret = ({ before, after }: Diff["items"][number]) => before?.secret || after?.secret;
 
 async function rollbackDialog({ namespace, to, base }: Rollback): Promise<Partial<ActionSpec>> {
   const diff = await diffOf({ namespace, from: base, to });
@@ -54,9 +60,10 @@ export function RollbackAction({ namespace, to, base }: Rollback) {
         })
       }
       run={async ({ comment, abort, keep }) => {
-        const choices = { comment, abortRollout: Boolean(abort), keepSecrets: Boolean(keep) };
+        const choices = { comment, abortRollout: Boolean(abort), keepSecrets: keep ? true : undefined };
         const request = { namespace, to, base, ...choices, author: AUTHOR };
-        const { release, warnings } = await config<{ release: Release; warnings: string[] }>("rollback", request);
+        const { release, warnings, unchanged } = await config<Published>("rollback", request);
+        if (unchanged && keep) throw new Error("Only secrets differ, so nothing is published while you keep them.");
         const kept = keep ? ", with the current secrets" : "";
         return { message: `Release ${release.number} has the content of release ${to}${kept}.`, warnings };
       }}

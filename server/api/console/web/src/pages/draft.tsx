@@ -90,16 +90,18 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
           rejected: {
             label: "Rejections allowed",
             type: "number",
+            initial: "0",
             hint: "One more aborts the rollout. Empty means no limit, or 0 if the steps have minutes.",
           },
           minutes: {
             label: "Minutes for each step",
             type: "number",
-            hint: "The rollout then advances by itself, and aborts when it loses more than 10 % of its clients.",
+            initial: "10",
+            hint: "The rollout advances while its clients are well, and aborts when over 10 % keep crashing. Empty: you promote each step, and crashes abort nothing.",
           },
           service: {
             label: "Service",
-            hint: "The rollout aborts when more than 10 % of its instances fail. Their ids must be the clients' ids.",
+            hint: "The rollout aborts when more than 10 % of its instances stay critical. Their ids must be the clients' ids.",
           },
           comment: COMMENT,
           abort: endRollout(namespace),

@@ -137,14 +137,18 @@ function guardRules({ plan: { guard } }: Rollout): string[] {
   if (!guard) return [];
   const { maxRejected, maxRejectedPercent, minAppliedPercent, withinS } = guard;
   const { maxLost, maxLostPercent, service, maxUnhealthy, maxUnhealthyPercent } = guard;
+  const ifRepeated = guard.lostLimitIsImplied ? ", if they keep crashing" : "";
+  const ifLasting = guard.unhealthyLimitIsImplied ? ", if they do not recover" : "";
   return [
     maxRejected === undefined ? "" : `More than ${plural(maxRejected, "rejection")}`,
     maxRejectedPercent === undefined ? "" : `Rejections by more than ${maxRejectedPercent} % of the selected clients`,
     minAppliedPercent ? `Fewer than ${minAppliedPercent} % applied after ${duration(withinS)} of a step` : "",
     maxLost === undefined ? "" : `More than ${plural(maxLost, "lost client")}`,
-    maxLostPercent === undefined ? "" : `The loss of more than ${maxLostPercent} % of the clients`,
+    maxLostPercent === undefined ? "" : `The loss of more than ${maxLostPercent} % of the clients${ifRepeated}`,
     maxUnhealthy === undefined ? "" : `More than ${plural(maxUnhealthy, "unhealthy instance")} of ${service}`,
-    maxUnhealthyPercent === undefined ? "" : `More than ${maxUnhealthyPercent} % unhealthy instances of ${service}`,
+    maxUnhealthyPercent === undefined
+      ? ""
+      : `More than ${maxUnhealthyPercent} % unhealthy instances of ${service}${ifLasting}`,
   ].filter(Boolean);
 }
 
@@ -228,6 +232,7 @@ const WAITS: Record<string, string> = {
   ROLLOUT_WAIT_MEMBER: "waits for all members to count their clients",
   ROLLOUT_WAIT_DEPARTURE: "waits to see whether a client that has left comes back",
   ROLLOUT_WAIT_GUARD: "waits for the guard's time",
+  ROLLOUT_WAIT_EVIDENCE: "waits for evidence",
 };
 
 function presentStepText(rollout: Rollout): string {
@@ -276,6 +281,7 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
       </span>
       {rollout.movedBy && <span>Last changed by {rollout.movedBy}</span>}
       {rollout.reason && <span>Reason: {rollout.reason}</span>}
+      {rollout.concernedChild && <span>Affected: {rollout.concernedChild}</span>}
     </>
   );
   return (
@@ -293,6 +299,7 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
           rollout ? (
             <>
               <Steps {...rollout} />
+              {rollout.concern && <Warning>Guard: {rollout.concern}</Warning>}
               <Counts {...rollout} />
               <div class="split">
                 <Clients {...request} />
