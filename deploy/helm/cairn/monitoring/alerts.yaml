@@ -221,7 +221,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A guard of {{ $labels.job }} has aborted a rollout."
-          runbook_url: docs/configuration.md#rollouts
+          runbook_url: docs/rollouts.md#how-the-guard-decides
       - alert: CairnRolloutWaits
         expr: max by (job) (cairn_config_rollouts_waiting{job=~".*cairn.*"}) > 0
         for: 10m
