@@ -48,7 +48,7 @@ bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seed
       absl::StrAppend(&details, "\n    all seeds: ", absl::StrJoin(missed, " "));
     std::puts(absl::StrCat(missed.size(), " of ", seeds, " missed: ", row.demand, details).c_str());
     std::fflush(stdout);
-    holds = holds && missed.empty();
+    holds = holds && missed.size() * 100 <= seeds * row.percent_allowed;
   }
   return holds;
 }

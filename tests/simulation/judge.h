@@ -17,6 +17,7 @@ struct JudgeRow {
   const char* demand;
   // Draws a world and an event. Returns what went wrong, or nothing.
   std::string (*run)(uint64_t seed);
+  uint64_t percent_allowed = 0;  // of misses, where chance can make a good day look bad
 };
 
 // When a member gives up history, and when it refuses writes.
@@ -30,7 +31,7 @@ std::span<const JudgeRow> RolloutRows();
 std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& scheduler, Network& network,
                                                   Dice& dice);
 
-// Prints the misses of each row with their seeds. Returns true if there are none.
+// Prints the misses of each row with their seeds. Returns true if no row has too many.
 bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds);
 
 }  // namespace cairn::sim

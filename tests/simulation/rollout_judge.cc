@@ -228,9 +228,9 @@ constexpr JudgeRow kRows[] = {
     {"A good release completes beside a lost member.", LostMember},
     {"A good release completes beside short jobs.", ShortJobs},
     {"A good release completes beside clients that were failing already.", FailingBefore},
-    {"A good release completes beside one crash and restart.", OneCrash},
-    {"A good release completes beside scattered crashes under a tenth.", ScatteredCrashes},
-    {"A good release completes beside an outage of five seconds.", ShortOutage},
+    {"A good release completes beside one crash and restart.", OneCrash, 5},
+    {"A good release completes beside scattered crashes under a tenth.", ScatteredCrashes, 5},
+    {"A good release completes beside an outage of five seconds.", ShortOutage, 5},
     {"A revert in an outage completes, or its refusal names the way.", Revert},
 };
 

@@ -33,8 +33,6 @@ class RolloutEvidence::Counting {
     groups_ = rollout_.background;
     for (const RolloutClient& client : clients) CountPresent(client);
     CountClosed();
-    for (const internal::ConfigDeparture& departure : totals_.departures())
-      groups_.try_emplace(departure.group());
     for (auto& [group, counts] : groups_) {
       counts.set_group(group);
       totals_.add_groups()->Swap(&counts);
@@ -60,8 +58,15 @@ class RolloutEvidence::Counting {
   void LearnBackground(const std::vector<RolloutClient>& clients) {
     const absl::Duration since = std::exchange(rollout_.counted_at, now_);
     if (since == -absl::InfiniteDuration()) {
+      absl::flat_hash_set<uint64_t> seen;
+      const auto count = [&](uint64_t hash, uint64_t client) -> internal::ConfigGroupCounts& {
+        internal::ConfigGroupCounts& group = rollout_.background[hash];
+        group.set_at_start(group.at_start() + seen.insert(client).second);
+        return group;
+      };
+      for (const internal::ConfigDeparture& left : totals_.departures()) count(left.group(), left.client());
       for (const RolloutClient& client : clients) {
-        internal::ConfigGroupCounts& group = rollout_.background[client.group];
+        internal::ConfigGroupCounts& group = count(client.group, client.client);
         owner_.InstanceOf(name_space_, client).has_value() ? group.set_had_instances(true)
                                                            : group.set_had_others(true);
       }

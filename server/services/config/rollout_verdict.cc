@@ -59,7 +59,7 @@ bool IsOverATenth(uint32_t part, uint32_t whole) { return uint64_t{part} * 10 > 
 // One namespace at all members. ConfigGroupCounts describes most fields.
 struct JudgedGroup {
   void Add(const internal::ConfigGroupCounts& counts) {
-    ++members;
+    at_start += counts.at_start();
     clients += counts.clients();
     back += counts.back();
     well += counts.well();
@@ -89,8 +89,10 @@ struct JudgedGroup {
     memory.set_lost(lost);
     if (memory.dead() == 0 && leaving == 0) memory.set_expected(clients);
     // Clients may have left before their member's first count.
-    if (members > memory.members()) memory.set_expected(std::max(memory.expected(), clients + leaving));
-    memory.set_members(members);
+    if (at_start > memory.at_start()) {
+      memory.set_at_start(at_start);
+      memory.set_expected(std::max(memory.expected(), at_start));
+    }
     memory.set_mostly_dead_s(memory.dead() * 2 > reached() ? memory.mostly_dead_s() + 1 : 0);
     const bool doubts = memory.wave_s() == 0 && IsOverATenth(Surplus(lost, memory.doubted()), reached());
     memory.set_wave_s(doubts ? kWaveOfLossesS : Surplus(memory.wave_s(), 1));
@@ -100,7 +102,7 @@ struct JudgedGroup {
     return doubts;
   }
 
-  uint32_t members = 0, clients = 0, back = 0, well = 0, young = 0, unwell = 0, closed = 0;
+  uint32_t at_start = 0, clients = 0, back = 0, well = 0, young = 0, unwell = 0, closed = 0;
   uint32_t instances = 0, critical = 0, unregistered = 0, like_jobs = 0, short_runs = 0;
   uint32_t lost = 0, lost_twice = 0, leaving = 0;  // 0 if the user has set a limit on lost clients
   std::set<std::string> lost_ids;

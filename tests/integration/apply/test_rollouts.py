@@ -117,7 +117,10 @@ def test_a_revert_does_not_wait_behind_another_rollout(folder):
     declare_two(folder, "a: 2", "a: 1", rollout=BY_HAND)
     assert folder.steps("--dry-run") == [("abort", other, "planned"), ("follow", folder.shop, "planned")]
     folder.config("set", "a", "by hand", "--format", "text", "--abort-rollout")
-    assert f"cairn config rollout abort {other}" in folder.apply(code=1)
+    declare_two(folder, "a: 2", "a: 1", rollout=BY_HAND, secrets=["missing"])
+    assert f"cairn config rollout abort {other}" in folder.apply(code=1), "a fault in the files stops all writes"
+    declare_two(folder, "a: 2", "a: 1", rollout=BY_HAND)
+    assert folder.steps(code=1) == [("abort", other, "done"), ("publish", folder.shop, "refused")]
 
 
 def test_a_run_notices_what_an_older_one_writes_while_it_waits(folder, cluster):

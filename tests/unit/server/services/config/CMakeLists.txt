@@ -13,6 +13,7 @@ cairn_test(config_service_test
     config_watches_test.cc
     dry_run_test.cc
     rollout_clock_test.cc
+    rollout_evidence_test.cc
     rollout_guards_test.cc
     rollout_reports_test.cc
     rollouts_test.cc
