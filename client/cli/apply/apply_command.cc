@@ -106,7 +106,7 @@ class ApplyRun {
     if (step.problem == kRotatedReason)
       return "run the command again, to roll the commit out with the new secret";
     if (step.goes_back)
-      return "this is earlier content, so the clients may have been failing already. " + AdviceInOutage(step);
+      return "revert or correct the commit, unless the clients were failing already. " + AdviceInOutage(step);
     return absl::StrCat("revert or correct the commit. If it is the repair of an outage, add --only ",
                         step.name, " --retry --no-rollout");
   }
@@ -116,6 +116,12 @@ class ApplyRun {
     const bool has_only_drift = std::ranges::all_of(plan_.steps, [](const Step& step) {
       return step.outcome != Step::Outcome::kRefused || step.has_only_drift;
     });
+    const auto is_revert = [](const Step& step) {
+      return step.goes_back && step.outcome == Step::Outcome::kPlanned &&
+             step.action != Step::Action::kRecord;
+    };
+    if (has_only_drift && options_.dry_run && !session_.json() && std::ranges::any_of(plan_.steps, is_revert))
+      session_.Note("without --dry-run, the steps back to earlier content are taken despite the refusal");
     if (has_only_drift && !options_.dry_run) {
       if (const absl::Status status = RunReverts(session_, options_, &plan_); !status.ok())
         return Fail(status, NextStep(status));

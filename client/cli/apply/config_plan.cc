@@ -47,10 +47,11 @@ void RefuseIfAborted(Step* step) {
   if (aborted == 0) return;
   const v1::Rollout& rollout = step->state->rollout;
   const bool has_reason = rollout.target() == aborted && !rollout.reason().empty();
-  step->RefuseForDrift(absl::StrCat(
-      "release ", aborted, " had these changes, and was aborted",
-      has_reason ? ": " + Printable(rollout.reason()) : "", ". Revert or correct them. To send them again, ",
-      SeenAdvice(*step, "--retry"), step->goes_back ? ". " + AdviceInOutage(*step) : ""));
+  step->Refuse(step->declared->place,
+               absl::StrCat("release ", aborted, " had these changes, and was aborted",
+                            has_reason ? ": " + Printable(rollout.reason()) : "",
+                            ". Revert or correct them. To send them again, ", SeenAdvice(*step, "--retry"),
+                            step->goes_back ? ". " + AdviceInOutage(*step) : ""));
 }
 
 void CheckSecrets(Step* step, std::vector<std::string>* notes) {
@@ -110,6 +111,9 @@ class ConfigPlanner {
     for (const auto& [name, summary] : cluster_.in_scope.configs) {
       if (!index_.contains(name) && (summary.release() != 0 || summary.rolling_out()))
         plan_.undeclared.push_back(name);
+      if (!index_.contains(name) && summary.rolling_out())
+        plan_.notes.push_back(absl::StrCat(
+            "a rollout goes on outside the folder. To stop it: cairn config rollout abort ", name));
     }
   }
 
@@ -162,6 +166,10 @@ class ConfigPlanner {
     if (!agrees && target_agrees) {
       step.action = Step::Action::kFollow;
       step.completes = options_.no_rollout;
+      if (step.completes && state.rollout.wait() == v1::ROLLOUT_WAIT_PAUSED) {
+        step.RefuseForDrift(absl::StrCat("its rollout is paused by ", Printable(state.rollout.paused_by()),
+                                         ". Resume it first, or leave it out with --only"));
+      }
     } else if (!agrees) {
       PlanPublication(&step);
     } else if (step.outcome != Step::Outcome::kRefused) {
@@ -300,6 +308,24 @@ class ConfigPlanner {
   std::set<std::string> unguarded_;  // parents that have a note
 };
 
+// A namespace may need what the same commit changes in its parents.
+void KeepOnly(const std::vector<std::string>& names, Plan* plan) {
+  std::set<std::string> left_behind;
+  std::erase_if(plan->steps, [&](const Step& step) {
+    if (std::ranges::count(names, step.name) > 0) return false;
+    if (step.action == Step::Action::kPublish && !IsAsLastApplied(*step.declared, *step.state))
+      left_behind.insert(step.name);
+    return true;
+  });
+  for (const Step& step : plan->steps) {
+    for (const std::string& other : step.waits_for) {
+      if (left_behind.contains(other))
+        plan->notes.push_back(absl::StrCat("warning: ", step.name, " may need the changes of ", other,
+                                           ", which --only leaves out"));
+    }
+  }
+}
+
 }  // namespace
 
 Plan MakePlan(const Folder& folder, const ClusterState& cluster, const PlanOptions& options) {
@@ -309,8 +335,7 @@ Plan MakePlan(const Folder& folder, const ClusterState& cluster, const PlanOptio
   if (options.only.empty()) {
     PlanRights(folder.rights, cluster, &plan);
   } else {
-    std::erase_if(plan.steps,
-                  [&options](const Step& step) { return std::ranges::count(options.only, step.name) == 0; });
+    KeepOnly(options.only, &plan);
   }
   for (const std::string& path : folder.unnamed_files)
     plan.notes.push_back(Printable(path) + " has no effect, because no entry names it");

@@ -38,7 +38,11 @@ FileParts PartsOfFile(const v1::ConfigItem& file) {
   FileParts parts;
   const auto documents = DocumentsOfFile(file);
   if (!documents.ok()) {
-    for (const absl::string_view line : absl::StrSplit(file.value(), '\n')) parts[std::string(line)] += '+';
+    absl::string_view section;  // as in TOML and INI files
+    for (const absl::string_view line : absl::StrSplit(file.value(), '\n')) {
+      if (!line.empty() && line.front() == '[') section = line;
+      parts[absl::StrCat(section, "\n", line)] += '+';
+    }
     return parts;
   }
   // Spring's documents are known by their profile, so one that is added in front moves no other.

@@ -80,6 +80,14 @@ bool IsKnownToFolder(const std::string& folder, const DeclaredConfig& declared, 
   return newest_applied == 0 && content.empty();
 }
 
+bool IsAsLastApplied(const DeclaredConfig& declared, const NamespaceState& state) {
+  for (const v1::ConfigRelease& release : state.history) {
+    const std::optional<Mark> mark = MarkOf(release);
+    if (mark.has_value() && WasCurrent(release)) return mark->hash == HashOf(declared.content);
+  }
+  return false;
+}
+
 bool HasBeenCurrent(const DeclaredConfig& declared, const NamespaceState& state) {
   return std::ranges::any_of(state.history,
                              [hash = HashOf(declared.content)](const v1::ConfigRelease& release) {

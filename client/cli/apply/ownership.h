@@ -54,6 +54,8 @@ struct NamespaceState {
 // True if replacing the current content loses no change by hand.
 bool IsKnownToFolder(const std::string& folder, const DeclaredConfig& declared, const NamespaceState& state);
 
+// True if the declared content is that of the last release that a folder has made current.
+bool IsAsLastApplied(const DeclaredConfig& declared, const NamespaceState& state);
 // True if a folder's release with the declared content has been current.
 bool HasBeenCurrent(const DeclaredConfig& declared, const NamespaceState& state);
 

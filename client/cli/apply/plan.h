@@ -35,7 +35,7 @@ struct Step {
     has_only_drift = false;
   }
 
-  // For a refusal that comes from the cluster's history, and not from a fault in the files.
+  // For a refusal that comes from a change by hand, and not from a fault in the files.
   void RefuseForDrift(const std::string& why) {
     const bool has_no_fault = outcome != Outcome::kRefused || has_only_drift;
     Refuse(declared->place, why);

@@ -143,7 +143,7 @@ class PlanRunner {
     if (!ended.ok()) return ended.status();
     if (ended->state() == v1::ROLLOUT_STATE_RUNNING) {
       session_.Note(
-          absl::StrCat("the rollout of ", step->name, " selects no client, so the other steps go first"));
+          absl::StrCat("the rollout of ", step->name, " has no client, so the other steps go first"));
       unfinished_.insert(step->name);
       postponed_[step] = rollout;
       return absl::OkStatus();
@@ -236,7 +236,9 @@ absl::Status RunPlan(Session& session, const RunOptions& options, Plan* plan) {
 absl::Status RunReverts(Session& session, const RunOptions& options, Plan* plan) {
   std::set<std::string> refused, left_out;
   for (const Step& step : plan->steps) {
-    if (step.outcome == Step::Outcome::kRefused) refused.insert(step.name);
+    if (step.outcome != Step::Outcome::kRefused) continue;
+    refused.insert(step.name);
+    if (!IsAsLastApplied(*step.declared, *step.state)) left_out.insert(step.name);
   }
   std::vector<Step*> steps;
   for (Step& step : plan->steps) {

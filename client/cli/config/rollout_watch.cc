@@ -97,6 +97,17 @@ bool IsAway(const absl::Status& status) {
          status.code() == absl::StatusCode::kDeadlineExceeded;
 }
 
+bool HasNoClient(ConfigClient& config, const std::string& name_space) {
+  v1::DescribeConfigRequest request;
+  request.set_namespace_(name_space);
+  request.set_count_clients(true);
+  auto response = config.Describe(request);
+  if (!response.ok()) return false;
+  v1::ConfigClientCounts& counts = *response->mutable_summary()->mutable_clients();
+  counts.clear_unanswered_members();  // The clients of a member that is down have moved by now.
+  return counts.ByteSizeLong() == 0;
+}
+
 // With --bake, `wait` also shows that a member's counts are out of date.
 bool HaveAllApplied(const v1::Rollout& rollout) {
   const bool lacks_counts = rollout.wait() == v1::ROLLOUT_WAIT_MEMBER ||
@@ -213,10 +224,11 @@ absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchAr
     step = rollout.step();
     if (rollout.state() == v1::ROLLOUT_STATE_RUNNING) {
       if (absl::Now() >= arguments.deadline) return late;
-      const bool is_lonely =
-          rollout.wait() == v1::ROLLOUT_WAIT_NO_CLIENT && rollout.lost() + rollout.undecided() == 0;
+      const bool is_lonely = rollout.wait() == v1::ROLLOUT_WAIT_NO_CLIENT &&
+                             rollout.lost() + rollout.undecided() == 0 && !rollout.has_concern() &&
+                             arguments.until_no_client && HasNoClient(config, arguments.name_space);
       lonely_looks = is_lonely ? std::min(lonely_looks + 1, complete_looks) : 0;
-      if (arguments.until_no_client && lonely_looks >= kLooksWithoutClients) return rollout;
+      if (lonely_looks >= kLooksWithoutClients) return rollout;
       if (!arguments.until_applied) continue;
       // The totals lag behind the clients, so the count of looks begins again after the wait.
       if (silent_members.MayHideClients(config, arguments.name_space)) complete_looks = 0;

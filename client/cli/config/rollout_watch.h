@@ -19,8 +19,7 @@ struct RolloutWatchArguments {
   bool reveal = false;
   bool is_silent = false;  // prints nothing to standard output
   absl::Time deadline = absl::InfiniteFuture();
-  bool until_no_client =
-      false;  // Also ends when the step has selected nobody for a while, and has lost nobody.
+  bool until_no_client = false;  // Also ends if no client watches, and none has had the release.
 };
 
 // Returns the rollout as it was last seen, and waits while no member answers. NOT_FOUND: the namespace has

@@ -182,7 +182,8 @@ bool RolloutDesk::IsTimeUp(const cairn::v1::RolloutGuard& guard, const Watched& 
 void RolloutDesk::Judge(const ConfigNamespace& name_space, Watched* watched) {
   const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
   const uint64_t elapsed_ms = Elapsed(name_space, watched);
-  RolloutFacts facts{name_space.guard, name_space.bake_s, rollout.target()};
+  RolloutFacts facts{name_space.guard, name_space.bake_s, rollout.target(),
+                     rollout.step() + 1 >= rollout.steps()};
   bool is_leaving = false;
   for (const auto& [member, reported] : name_space.totals) {
     if (!Counts(member) && member != 0) continue;

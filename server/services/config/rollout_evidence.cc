@@ -11,10 +11,10 @@ namespace {
 
 constexpr size_t kShortRunsKept = 10'000;
 constexpr absl::Duration kJobsRemembered = absl::Hours(1);
-// A client was failing if a run crashed before this age, and no run has reached it since.
+// A client was failing if two runs crashed before this age, and no run has reached it since.
 constexpr absl::Duration kAgeOfRecovery = absl::Minutes(2);
 // Kubernetes restarts a failing container at least every five minutes.
-constexpr absl::Duration kCrashesRemembered = absl::Minutes(6);
+constexpr absl::Duration kCrashesRemembered = absl::Minutes(15);
 // A shorter failure of an instance may be an outage of something else.
 constexpr absl::Duration kShortOutage = absl::Seconds(15);
 constexpr uint32_t kFailuresOfFlapping = 3;
@@ -32,7 +32,12 @@ class RolloutEvidence::Counting {
     LearnBackground(clients);
     groups_ = rollout_.background;
     for (const RolloutClient& client : clients) CountPresent(client);
-    CountClosed();
+    CountAbsent();
+    // The target may have ended these runs before anybody could ask for them.
+    for (const auto& [client, run] : sum_.failing()) {
+      if (rollout_.runs.contains(run) || (run != client && rollout_.settled.contains(client)))
+        totals_.add_returned(run);
+    }
     for (auto& [group, counts] : groups_) {
       counts.set_group(group);
       totals_.add_groups()->Swap(&counts);
@@ -67,23 +72,32 @@ class RolloutEvidence::Counting {
       for (const internal::ConfigDeparture& left : totals_.departures()) count(left.group(), left.client());
       for (const RolloutClient& client : clients) {
         internal::ConfigGroupCounts& group = count(client.group, client.client);
-        owner_.InstanceOf(name_space_, client).has_value() ? group.set_had_instances(true)
-                                                           : group.set_had_others(true);
+        owner_.InstanceOf(name_space_, client.id).has_value() ? group.set_had_instances(true)
+                                                              : group.set_had_others(true);
       }
     }
     const auto& all = owner_.short_runs_;
     for (auto run =
-             std::ranges::lower_bound(all, std::max(since, now_ - kJobsRemembered), {}, &ShortRun::ended_at);
+             std::ranges::upper_bound(all, std::max(since, now_ - kJobsRemembered), {}, &ShortRun::ended_at);
          run != all.end(); ++run) {
       if (!owner_.catalog_.AncestryOf(run->name_space).contains(name_space_.name)) continue;
       if (owner_.faults_.HasClosed(run->run)) {
-        internal::ConfigGroupCounts& group = rollout_.background[ConfigGroupHash(run->name_space)];
-        if (run->lasted < age_) group.set_short_runs(std::min(group.short_runs() + 1, kShortRunsOfJobs));
+        if (run->lasted < age_) NoteJob(*run);
       } else if (run->lasted < kAgeOfRecovery && now_ - run->ended_at < kCrashesRemembered &&
                  rollout_.failing.size() < config_limits::kGoneNamed) {
-        rollout_.failing[run->client] = run->run;
+        if (rollout_.failing.count(run->client) < 2) rollout_.failing.emplace(run->client, run->run);
       }
     }
+  }
+
+  // A deployment ends many runs that lived side by side. Only runs that follow each other look like jobs.
+  void NoteJob(const ShortRun& run) {
+    const auto [last, is_first] =
+        rollout_.last_job_ended_at.emplace(ConfigGroupHash(run.name_space), run.ended_at);
+    if (is_first || run.ended_at - run.lasted < last->second) return;
+    last->second = run.ended_at;
+    internal::ConfigGroupCounts& group = rollout_.background[last->first];
+    group.set_short_runs(std::min(group.short_runs() + 1, kShortRunsOfJobs));
   }
 
   void CountPresent(const RolloutClient& client) {
@@ -92,8 +106,8 @@ class RolloutEvidence::Counting {
       group.set_clients(group.clients() + 1);
       group.set_back(group.back() + sum_.IsLost(client.client));
     }
-    if (!client.is_selected && !sum_.WasFailing(client.client)) return;
-    const std::optional<InstanceHealth> health = owner_.InstanceOf(name_space_, client);
+    if (!client.is_selected && !sum_.failing().contains(client.client)) return;
+    const std::optional<InstanceHealth> health = owner_.InstanceOf(name_space_, client.id);
     for (auto [entry, last] = sum_.failing().equal_range(client.client); entry != last; ++entry) {
       const bool is_about_instance = entry->second == client.client;
       if (is_about_instance ? health.has_value() && health->is_healthy
@@ -101,7 +115,8 @@ class RolloutEvidence::Counting {
         totals_.add_returned(entry->second);
     }
     if (!client.is_selected || client.has_rejected) return;
-    Run& run = rollout_.runs.try_emplace(client.run, Run{client.client, client.group}).first->second;
+    Run& run = rollout_.runs.try_emplace(client.run, Run{client.client, client.group, std::string(client.id)})
+                   .first->second;
     const bool is_well_now = Follow(client, health, run);
     const bool has_failed = run.failed_since <= now_;
     if (health.has_value() ? health->is_by_hand : run.had_instance && !has_failed) return;
@@ -123,14 +138,36 @@ class RolloutEvidence::Counting {
       group.set_unwell(group.unwell() + 1);
     }
     group.set_instances(group.instances() + run.had_instance);
+    CountIfCritical(run, health);
+  }
+
+  void CountIfCritical(const Run& run, const std::optional<InstanceHealth>& health) {
     const bool stays = now_ - run.failed_since > kShortOutage + health.value_or(InstanceHealth()).recheck;
-    group.set_critical(group.critical() +
-                       (run.was_healthy && (stays || run.failures >= kFailuresOfFlapping)));
+    if (run.was_healthy && (stays || run.failures >= kFailuresOfFlapping) &&
+        critical_.insert(run.client).second)
+      groups_[run.group].set_critical(groups_[run.group].critical() + 1);
+  }
+
+  // Without the implied rule for lost clients, only its instance shows that a client has died. Returns true
+  // while that instance must be followed.
+  bool FollowsInstanceOfDead(Run& run) {
+    if (name_space_.guard.lost_limit_is_implied() || !run.was_healthy || sum_.WasFailing(run.client))
+      return false;
+    const std::optional<InstanceHealth> health = owner_.InstanceOf(name_space_, run.id);
+    if (health.has_value())
+      run.failed_since = health->has_failed ? std::min(run.failed_since, now_) : absl::InfiniteDuration();
+    // An expiry can wait for a minute after the TTL.
+    if (run.failed_since > now_)
+      return health.has_value() && now_ - run.seen_at < absl::Minutes(1) + 4 * health->recheck;
+    if (here_.insert(run.client).second) groups_[run.group].set_instances(groups_[run.group].instances() + 1);
+    CountIfCritical(run, health);
+    return true;
   }
 
   // Returns whether the run is well at present.
   bool Follow(const RolloutClient& client, const std::optional<InstanceHealth>& health, Run& run) const {
     run.seen_at = now_;
+    run.has_moved = false;
     run.had_instance = run.had_instance || health.has_value();
     const bool is_healthy = health.has_value() ? health->is_healthy : !run.had_instance;
     const bool is_well = is_healthy && client.has_target && !client.is_unanswered;
@@ -156,15 +193,18 @@ class RolloutEvidence::Counting {
 
   // Without the closed runs, a restart loop would look well whenever its programs are down. Supervisors pause
   // longer each time, so a run that has never counted as well is remembered longer.
-  void CountClosed() {
+  void CountAbsent() {
     std::map<uint64_t, std::pair<uint64_t, bool>>
         closed;  // by client: its group, and whether it had an instance
-    absl::erase_if(rollout_.runs, [&](const auto& entry) {
-      const Run& run = entry.second;
+    absl::erase_if(rollout_.runs, [&](auto& entry) {
+      Run& run = entry.second;
       if (run.seen_at == now_) return false;
       if (rollout_.runs.size() > config_limits::kWatches) return true;
-      if (!owner_.faults_.HasClosed(entry.first))
-        return now_ - run.seen_at > 2 * config_limits::kTakenForLost;
+      if (!owner_.faults_.HasClosed(entry.first)) {
+        run.has_moved = run.has_moved || sum_.HasReturned(entry.first);
+        return (run.has_moved || !FollowsInstanceOfDead(run)) &&
+               now_ - run.seen_at > 2 * config_limits::kTakenForLost;
+      }
       const bool was_short = !run.had_base && WellFor(run) < age_;
       if (now_ - run.seen_at > (was_short ? std::min(5 * age_, kLongestAgeOfEvidence) : age_)) return true;
       if (!here_.contains(run.client) && !sum_.WasFailing(run.client))
@@ -186,7 +226,7 @@ class RolloutEvidence::Counting {
   const absl::Duration age_ = AgeOfEvidence(name_space_.bake_s);
   const storage::RolloutSum sum_ = name_space_.RolloutTotals();
   std::map<uint64_t, internal::ConfigGroupCounts> groups_;
-  absl::flat_hash_set<uint64_t> here_;  // clients
+  absl::flat_hash_set<uint64_t> here_, critical_;  // clients
 };
 
 void RolloutEvidence::Count(const ConfigNamespace& name_space, const std::vector<RolloutClient>& clients,
@@ -198,12 +238,19 @@ void RolloutEvidence::NoteTarget(const ConfigNamespace& name_space, const Rollou
                                  bool had_base, absl::Duration now) {
   if (!name_space.guard.weighs_evidence()) return;
   Rollout& rollout = Of(name_space);
-  Run& run = rollout.runs.try_emplace(client.run, Run{client.client, client.group, now}).first->second;
+  Run& run =
+      rollout.runs.try_emplace(client.run, Run{client.client, client.group, std::string(client.id), now})
+          .first->second;
   if (!had_base) return;
-  const std::optional<InstanceHealth> health = InstanceOf(name_space, client);
+  const std::optional<InstanceHealth> health = InstanceOf(name_space, client.id);
   run.had_base = true;
   run.had_instance = health.has_value();
   run.was_healthy = health.has_value() && health->is_healthy;
+  if (client.watching_for >= kAgeOfRecovery && rollout.settled.size() < config_limits::kWatches)
+    rollout.settled.insert(client.client);
+  // An instance that an aborted release has broken does not excuse the retry.
+  const auto harmed = harmed_at_.find(client.client);
+  if (harmed != harmed_at_.end() && now - harmed->second < kCrashesRemembered) return;
   if (health.has_value() && health->has_failed && rollout.failing.size() < config_limits::kGoneNamed)
     rollout.failing.emplace(client.client, client.client);
 }
@@ -218,9 +265,18 @@ void RolloutEvidence::NoteEnd(const std::string& name_space, const RolloutClient
 void RolloutEvidence::ForgetEnded() {
   std::erase_if(rollouts_, [this](const auto& entry) {
     const ConfigNamespace* name_space = catalog_.Find(entry.second.name_space);
-    return name_space == nullptr || !name_space->rolling_out() ||
-           name_space->head.rollout().id() != entry.first;
+    if (name_space == nullptr || name_space->head.rollout().id() != entry.first) return true;
+    if (name_space->head.rollout().state() == v1::ROLLOUT_STATE_ABORTED) RememberHarmed(entry.second);
+    return !name_space->rolling_out();
   });
+}
+
+void RolloutEvidence::RememberHarmed(const Rollout& aborted) {
+  std::erase_if(harmed_at_,
+                [&](const auto& entry) { return aborted.counted_at - entry.second > kCrashesRemembered; });
+  for (const auto& [hash, run] : aborted.runs) {
+    if (run.failures > 0) harmed_at_[run.client] = aborted.counted_at;
+  }
 }
 
 RolloutEvidence::Rollout& RolloutEvidence::Of(const ConfigNamespace& name_space) {
@@ -230,9 +286,9 @@ RolloutEvidence::Rollout& RolloutEvidence::Of(const ConfigNamespace& name_space)
 }
 
 std::optional<InstanceHealth> RolloutEvidence::InstanceOf(const ConfigNamespace& name_space,
-                                                          const RolloutClient& client) const {
+                                                          std::string_view id) const {
   return name_space.guard.service().empty() || !find_instance_ ? std::nullopt
-                                                               : find_instance_(name_space.guard, client.id);
+                                                               : find_instance_(name_space.guard, id);
 }
 
 }  // namespace cairn::server

@@ -45,29 +45,34 @@ class RolloutEvidence {
   };
   struct Run {
     uint64_t client = 0, group = 0;
+    std::string id;
     absl::Duration seen_at = {};
     absl::Duration well_since = absl::InfiniteDuration();
     absl::Duration failed_since = absl::InfiniteDuration();
     uint32_t failures = 0;  // of its instance, since the run last counted as well
-    bool had_base = false, had_instance = false, was_healthy = false;
+    bool had_base = false, had_instance = false, was_healthy = false, has_moved = false;
   };
   struct Rollout {
     std::string name_space;
     absl::flat_hash_map<uint64_t, Run> runs;
-    std::map<uint64_t, uint64_t> failing;  // ConfigTotals.failing: the run of each client
+    std::multimap<uint64_t, uint64_t> failing;             // ConfigTotals.failing: the runs by client
+    absl::flat_hash_set<uint64_t> settled;                 // clients whose run was old when it got the target
+    std::map<uint64_t, absl::Duration> last_job_ended_at;  // by group
     std::map<uint64_t, internal::ConfigGroupCounts>
         background;  // the fields that describe the time without the target
     absl::Duration counted_at = -absl::InfiniteDuration();
   };
   class Counting;
 
+  void RememberHarmed(const Rollout& aborted);
   Rollout& Of(const ConfigNamespace& name_space);
-  std::optional<InstanceHealth> InstanceOf(const ConfigNamespace& name_space,
-                                           const RolloutClient& client) const;
+  std::optional<InstanceHealth> InstanceOf(const ConfigNamespace& name_space, std::string_view id) const;
 
   const ConfigCatalog& catalog_;
   const RolloutFaults& faults_;
   const FindInstanceHealth find_instance_;
+  // By client: when a rollout was aborted on whose target its instance had failed.
+  std::map<uint64_t, absl::Duration> harmed_at_;
   std::deque<ShortRun> short_runs_;      // oldest first
   std::map<int64_t, Rollout> rollouts_;  // by id
 };

@@ -48,7 +48,8 @@ void AddLoss(const storage::RolloutSum& sum, const ConfigDeparture& departure,
   const auto earlier = departure.again() ? std::find_if(lost.begin(), lost.end(), is_same) : lost.end();
   if (earlier != lost.end() && !earlier->was_failing()) return earlier->set_second_run(departure.run());
   ConfigDeparture& added = (earlier != lost.end() ? *earlier : *lost.Add()) = departure;
-  added.set_was_failing(sum.WasFailing(departure.client()));
+  // One earlier crash excuses one loss, because that run may have begun on a bad base.
+  added.set_was_failing(sum.EarlierFailures(departure.client()) > (departure.again() ? 1 : 0));
   if (static_cast<size_t>(lost.size()) > storage::config_limits::kIdsKept) added.clear_id();
 }
 
@@ -208,6 +209,7 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamesp
     progress->clear_baked_ms();
     progress->clear_clock_restarts();
     progress->clear_concern();
+    progress->clear_concerned_group();
   }
   if (std::exchange(step_, rollout.step()) != rollout.step())
     RestartClock(absl::Milliseconds(progress->baked_ms()));
@@ -226,6 +228,7 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamesp
     progress->set_concerned_group(verdict.group);
   } else if (progress->wait() == v1::ROLLOUT_WAIT_EVIDENCE) {
     progress->clear_concern();
+    progress->clear_concerned_group();
   }
   if (!is_baked) {
     unbaked_at_ = watched_;

@@ -35,12 +35,16 @@ std::optional<Value> IfSet(bool is_set, Value value) {
   return is_set ? std::optional(value) : std::nullopt;
 }
 
+std::string BrokenLimitOnHealth(const v1::RolloutGuard& guard, uint32_t unhealthy, uint32_t of) {
+  return BrokenLimit(unhealthy, of, IfSet(guard.has_max_unhealthy(), guard.max_unhealthy()),
+                     IfSet(guard.has_max_unhealthy_percent(), guard.max_unhealthy_percent()));
+}
+
 std::optional<std::string> JudgeUsersLimits(const cairn::v1::RolloutGuard& guard,
                                             const storage::RolloutSum& totals, uint64_t target) {
   const uint32_t unhealthy = totals.unhealthy(), lost = totals.lost();
   const uint32_t of = std::max(totals.instances(), unhealthy);
-  std::string limit = BrokenLimit(unhealthy, of, IfSet(guard.has_max_unhealthy(), guard.max_unhealthy()),
-                                  IfSet(guard.has_max_unhealthy_percent(), guard.max_unhealthy_percent()));
+  std::string limit = BrokenLimitOnHealth(guard, unhealthy, of);
   if (!limit.empty() && !guard.unhealthy_limit_is_implied()) {
     return absl::StrCat("guard: ", unhealthy, " of ", of, " instances of ", guard.service(),
                         " became unhealthy on release ", target, ", and at most ", limit, " may",
@@ -116,6 +120,13 @@ std::map<uint64_t, JudgedGroup> GroupsOf(const RolloutFacts& facts, const storag
     for (const internal::ConfigGroupMemory& memory : totals->progress().groups())
       groups[memory.group()].memory.MergeFrom(memory);
   }
+  // Instances that have never been healthy hold no step while they fit into the user's own limit.
+  uint32_t unwell = 0;
+  for (const auto& [hash, group] : groups) unwell += group.unwell;
+  if (!facts.guard.service().empty() && !facts.guard.unhealthy_limit_is_implied() &&
+      BrokenLimitOnHealth(facts.guard, sum.unhealthy() + unwell, sum.instances() + unwell).empty()) {
+    for (auto& [hash, group] : groups) group.unwell = 0;
+  }
   if (!facts.guard.lost_limit_is_implied()) return groups;
   for (auto& [hash, group] : groups) group.lost = group.memory.earlier_lost();
   for (const internal::ConfigTotals* totals : facts.totals) {
@@ -162,6 +173,19 @@ std::string MissingEvidence(const RolloutFacts& facts, const JudgedGroup& group)
                       ", and nine tenths must: ", absl::StrJoin(parts, ", "));
 }
 
+// The same for all namespaces together.
+std::string MissingEvidenceOfAll(const RolloutFacts& facts, const storage::RolloutSum& sum, uint32_t well) {
+  if (well == 0) return "no selected client is well yet: each was failing before, or is out of service";
+  if (facts.has_overdue_instances) return "heartbeats of " + facts.guard.service() + " are overdue";
+  std::set<uint64_t> excused;
+  for (const auto& [client, run] : sum.failing()) {
+    if (!sum.HasReturned(run) && (run == client || sum.IsLost(client))) excused.insert(client);
+  }
+  if (!facts.is_last_step || excused.size() <= well) return "";
+  return absl::StrCat(excused.size(), " clients were failing before and have not recovered, and only ", well,
+                      well == 1 ? " is well" : " are well");
+}
+
 RolloutVerdict JudgeGroup(const RolloutFacts& facts, const storage::RolloutSum& sum, JudgedGroup& group) {
   const bool doubts = group.RememberLosses();
   const auto losses = [&](const char* how) {
@@ -169,10 +193,11 @@ RolloutVerdict JudgeGroup(const RolloutFacts& facts, const storage::RolloutSum& 
                         how, Named(group.lost_ids, group.lost));
   };
   if (facts.guard.unhealthy_limit_is_implied() && IsOverATenth(group.critical, group.instances)) {
-    return {RolloutVerdict::kAbort,
-            absl::StrCat(group.critical, " of ", group.instances, " instances of ", facts.guard.service(),
-                         " became unhealthy on release ", facts.target, ", and do not recover",
-                         Named(sum.unhealthy_ids(), group.critical))};
+    return {
+        RolloutVerdict::kAbort,
+        absl::StrCat(group.critical, " of ", group.instances, " instances of ", facts.guard.service(),
+                     " became unhealthy on release ", facts.target, ", and do not recover",
+                     sum.unhealthy() == group.critical ? Named(sum.unhealthy_ids(), group.critical) : "")};
   }
   if (IsOverATenth(group.lost_twice, group.reached()) || group.memory.doubts() >= kDoubtsThatAbort)
     return {RolloutVerdict::kAbort, losses(", and the crashes go on")};
@@ -196,21 +221,19 @@ RolloutVerdict JudgeRollout(const RolloutFacts& facts) {
   // The worst namespace decides. If each is within its tenth, so is their sum.
   RolloutVerdict worst;
   std::vector<internal::ConfigGroupMemory> memory;
-  bool has_witness = false;
+  uint32_t witnesses = 0;
   for (auto& [hash, group] : GroupsOf(facts, sum)) {
     RolloutVerdict verdict = JudgeGroup(facts, sum, group);
     verdict.group = hash;
     if (verdict.kind == RolloutVerdict::kAbort && facts.may_lack_clients)
       verdict.kind = RolloutVerdict::kLacksEvidence;
     if (verdict.kind > worst.kind) worst = std::move(verdict);
-    has_witness = has_witness || group.well > 0 || (group.memory.has_jobs() && group.like_jobs > 0);
+    witnesses += group.well + (group.memory.has_jobs() ? group.like_jobs : 0);
     memory.emplace_back(std::move(group.memory)).set_group(hash);
   }
-  if (worst.kind == RolloutVerdict::kWell && !has_witness)
-    worst = {RolloutVerdict::kLacksEvidence,
-             "no selected client is well yet: each was failing before, or is out of service"};
-  if (worst.kind == RolloutVerdict::kWell && facts.has_overdue_instances)
-    worst = {RolloutVerdict::kLacksEvidence, "heartbeats of " + facts.guard.service() + " are overdue"};
+  if (std::string missing = MissingEvidenceOfAll(facts, sum, witnesses);
+      worst.kind == RolloutVerdict::kWell && !missing.empty())
+    worst = {RolloutVerdict::kLacksEvidence, std::move(missing)};
   if (worst.kind == RolloutVerdict::kAbort) worst.why.insert(0, "guard: ");
   worst.memory = std::move(memory);
   return worst;

@@ -22,13 +22,14 @@ inline constexpr absl::Duration kLongestAgeOfEvidence = absl::Minutes(10);
 inline absl::Duration AgeOfEvidence(uint32_t bake_s) {
   return std::min(absl::Seconds(uint64_t{bake_s} * 2 / 3), kLongestAgeOfEvidence);
 }
-// A namespace has jobs if so many of its runs were short without the target.
-inline constexpr uint32_t kShortRunsOfJobs = 3;
+// A namespace has jobs if, without the target, one short run has followed another so often.
+inline constexpr uint32_t kShortRunsOfJobs = 2;
 
 struct RolloutFacts {
   const v1::RolloutGuard& guard;
   uint32_t bake_s = 0;
   uint64_t target = 0;
+  bool is_last_step = false;
   std::vector<const internal::ConfigTotals*> totals =
       {};                                  // of the members that count, and the leader's record
   std::optional<uint32_t> step_over = {};  // the step whose `within_s` has just passed

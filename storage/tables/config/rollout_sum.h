@@ -76,11 +76,15 @@ class RolloutSum {
     return IsLost(client) &&
            (!again || lost_runs_.contains(run) || lost_twice_.contains(client) || WasFailing(client));
   }
-  // True if the client was failing without the target, and has not recovered.
-  bool WasFailing(uint64_t client) const {
-    const auto [first, last] = failing_.equal_range(client);
-    return std::any_of(first, last, [this](const auto& entry) { return !HasReturned(entry.second); });
+  // Counts the client's crashes without the target, until it recovers. A critical instance counts as two.
+  int EarlierFailures(uint64_t client) const {
+    int failures = 0;
+    for (auto [entry, last] = failing_.equal_range(client); entry != last; ++entry) {
+      if (!HasReturned(entry->second)) failures += entry->second == client ? 2 : 1;
+    }
+    return failures;
   }
+  bool WasFailing(uint64_t client) const { return EarlierFailures(client) > 1; }
   // The runs of those clients, by client.
   const std::multimap<uint64_t, uint64_t>& failing() const { return failing_; }
   // By run.

@@ -37,6 +37,29 @@ def test_drift_holds_back_new_content_but_no_revert(folder):
     assert "no such entry" in folder.apply("--only", f"{mail}x", code=2)
 
 
+def test_earlier_content_that_staging_has_aborted_does_not_pass_as_a_revert(folder):
+    for value in (1, 2):
+        declare(folder, shop=(value, {}), cart=(value, {}))
+        folder.apply()
+    declare(folder, shop=(1, {"rollout": BAKE}), cart=(1, {}))
+    folder.apply("--only", folder.shop)
+    folder.config("rollout pause", "--author", "ann")
+    assert "paused by ann" in folder.apply("--only", folder.shop, "--no-rollout", code=1)
+    folder.config("rollout abort")
+    assert outcomes(folder, code=1) == ["refused", "planned"]
+
+
+@pytest.mark.parametrize(("parents_value", "outcome"), [(1, "planned"), (2, "done")])
+def test_a_revert_waits_for_a_drifted_parent_only_if_it_changes_that_too(folder, parents_value, outcome):
+    child = {"parents": [folder.shop]}
+    for value in (1, 2):
+        declare(folder, shop=(value, {}), child=(value, child))
+        folder.apply()
+    folder.config("set", "b", "by hand")
+    declare(folder, shop=(parents_value, {}), child=(1, child))
+    assert outcomes(folder, code=1) == ["refused", outcome]
+
+
 @pytest.mark.parametrize("obstacle", ["no instance", "a rollout that waits", "an abort"])
 def test_a_revert_arrives_through_the_option_that_is_named(folder, obstacle):
     for values in ("pool: 5", "pool: 0"):

@@ -29,6 +29,8 @@ void ShowClock(const internal::ConfigRolloutRecord& record, const internal::Conf
   if (shown->wait() == v1::ROLLOUT_WAIT_PAUSED) shown->clear_wait();
   if (shown->wait() == v1::ROLLOUT_WAIT_NO_CLIENT && shown->selected() > 0)
     shown->set_wait(v1::ROLLOUT_WAIT_MEMBER);
+  if (shown->wait() == v1::ROLLOUT_WAIT_NO_CLIENT && progress.had_clients() && !shown->has_concern())
+    shown->set_concern("all clients that got the release have left");
   if (record.has_paused_by()) shown->set_wait(v1::ROLLOUT_WAIT_PAUSED);
   shown->set_paused_by(record.paused_by());
 }

@@ -45,9 +45,10 @@ class DryRunTest : public ConfigServiceTest, public testing::WithParamInterface<
     return WithParents(edit, {{parent, random_() % 3}});
   }
 
-  // Leaves out what only the log can know.
+  // Leaves out the fields that only one of the two answers has.
   static std::string Comparable(v1::PublishResponse response) {
     response.clear_header();
+    response.clear_feature_level();
     response.clear_rollout();
     response.mutable_release()->clear_time_ms();
     response.mutable_release()->clear_revision();

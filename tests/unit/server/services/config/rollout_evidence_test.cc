@@ -20,6 +20,12 @@ class RolloutEvidenceTest : public RolloutClockTest {
  protected:
   RolloutEvidenceTest() { RaiseLevel(storage::Level::kFairGuards); }
 
+  v1::RolloutPlan WithFourInstances(v1::RolloutPlan plan) {
+    JoinSeveral(4);
+    for (const auto& [id, client] : clients_) SetHealth(id, true);
+    plan.mutable_guard()->set_service("shop");
+    return plan;
+  }
   bool IsCompleted() { return Rollout().state() == v1::ROLLOUT_STATE_COMPLETED; }
 };
 
@@ -91,6 +97,79 @@ TEST_F(RolloutEvidenceTest, AnInstanceThatKeepsFailingBrieflyAborts) {
     Pass(10);
   }
   EXPECT_THAT(Rollout().reason(), HasSubstr("do not recover: one"));
+}
+
+TEST_F(RolloutEvidenceTest, ACutConnectionOrOneEarlierCrashExcusesNoCrashLoop) {
+  JoinSeveral(4);
+  for (const auto& [id, next_run] : {std::pair("c0", "first"), std::pair("c1", "second")}) {
+    Join(id, next_run);
+    Pass(10);
+    Start(Baking(120));
+    for (int run = 0; run < 8 && Runs(); ++run) {
+      Join(id, absl::StrCat(run));
+      Pass(10);
+    }
+    ASSERT_THAT(Rollout().reason(), HasSubstr("the crashes go on")) << id;
+  }
+}
+
+TEST_F(RolloutEvidenceTest, OneEarlierDeploymentDoesNotMakeARestartLoopLookLikeJobs) {
+  JoinSeveral(4);
+  for (int round = 0; round < 15; ++round) {
+    Pass(8);
+    for (int i = 4 * round; i < 4 * round + 4; ++i) {
+      SayClosing(absl::StrCat("c", i));
+      clients_.erase(absl::StrCat("c", i));
+      Join(absl::StrCat("c", i + 4));
+    }
+    if (round == 0) Start(Baking(45));
+  }
+  EXPECT_EQ(Rollout().step(), 0U);
+  EXPECT_EQ(Rollout().wait(), v1::ROLLOUT_WAIT_EVIDENCE);
+}
+
+TEST_F(RolloutEvidenceTest, WithoutABakeTheInstanceOfADeadClientCounts) {
+  Start(WithFourInstances(ByLabel({"yes"})));
+  clients_.erase("c0");
+  Pass(10);
+  SetHealth("c0", false);
+  Pass(20);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("1 of 4 instances"));
+}
+
+TEST_F(RolloutEvidenceTest, ARetryWaitsForTheInstanceThatTheAbortedReleaseBroke) {
+  const v1::RolloutPlan plan = WithFourInstances(Baking(30));
+  Start(plan);
+  SetHealth("c0", false);
+  Pass(20);
+  ASSERT_FALSE(Runs());
+  Start(plan);
+  Pass(100);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("1 unhealthy"));
+}
+
+TEST_F(RolloutEvidenceTest, NothingCompletesWhileMostClientsAreExcused) {
+  const v1::RolloutPlan plan = WithFourInstances(Baking(30));
+  for (const char* id : {"c0", "c1", "c2"}) SetHealth(id, false);
+  Start(plan);
+  Pass(100);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("3 clients were failing before"));
+  SetHealth("c0", true);
+  Pass(30);
+  EXPECT_TRUE(IsCompleted());
+}
+
+TEST_F(RolloutEvidenceTest, InstancesThatWereNeverHealthyHoldTheStepOnlyAboveAUsersLimit) {
+  v1::RolloutPlan plan = WithFourInstances(Baking(30));
+  plan.mutable_guard()->set_max_unhealthy(1);
+  Start(plan);
+  for (const char* id : {"first", "second"}) {
+    SetHealth(id, false);
+    Join(id);
+    Pass(45);
+  }
+  EXPECT_EQ(Rollout().step(), 1U);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("2 unhealthy"));
 }
 
 TEST_F(RolloutEvidenceTest, ARunKeepsItsAgeWhenItReconnects) {
