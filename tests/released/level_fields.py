@@ -67,6 +67,7 @@ GATED_BY_A_SERVICE = {
     "cairn.v1.RolloutGuard.unhealthy_limit_is_implied": 13,
     "cairn.v1.RolloutGuard.weighs_evidence": 13,
     "cairn.v1.RolloutPlan.bake_s": 12,
+    "cairn.v1.RolloutWait.ROLLOUT_WAIT_EVIDENCE": 13,
     "cairn.v1.TcpCheck.tls": 3,
     "cairn.v1.TcpCheck.tls_skip_verify": 3,
 }

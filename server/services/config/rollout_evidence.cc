@@ -69,7 +69,7 @@ class RolloutEvidence::Counting {
         group.set_at_start(group.at_start() + seen.insert(client).second);
         return group;
       };
-      for (const internal::ConfigDeparture& left : totals_.departures()) count(left.group(), left.client());
+      for (const auto& [hash, run] : rollout_.runs) count(run.group, run.client);
       for (const RolloutClient& client : clients) {
         internal::ConfigGroupCounts& group = count(client.group, client.client);
         owner_.InstanceOf(name_space_, client.id).has_value() ? group.set_had_instances(true)
