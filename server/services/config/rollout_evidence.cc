@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kShortRunsKept = 10'000;
 constexpr absl::Duration kJobsRemembered = absl::Hours(1);
-// A client was failing if two runs crashed before this age, and no run has reached it since.
+// A client was failing if two short runs crashed, and no run has reached this age since.
 constexpr absl::Duration kAgeOfRecovery = absl::Minutes(2);
 // Kubernetes restarts a failing container at least every five minutes.
 constexpr absl::Duration kCrashesRemembered = absl::Minutes(15);
@@ -63,6 +63,7 @@ class RolloutEvidence::Counting {
   void LearnBackground(const std::vector<RolloutClient>& clients) {
     const absl::Duration since = std::exchange(rollout_.counted_at, now_);
     if (since == -absl::InfiniteDuration()) {
+      rollout_.first_counted_at = now_;
       absl::flat_hash_set<uint64_t> seen;
       const auto count = [&](uint64_t hash, uint64_t client) -> internal::ConfigGroupCounts& {
         internal::ConfigGroupCounts& group = rollout_.background[hash];
@@ -83,20 +84,19 @@ class RolloutEvidence::Counting {
       if (!owner_.catalog_.AncestryOf(run->name_space).contains(name_space_.name)) continue;
       if (owner_.faults_.HasClosed(run->run)) {
         if (run->lasted < age_) NoteJob(*run);
-      } else if (run->lasted < kAgeOfRecovery && now_ - run->ended_at < kCrashesRemembered &&
+      } else if (now_ - run->ended_at < kCrashesRemembered &&
                  rollout_.failing.size() < config_limits::kGoneNamed) {
         if (rollout_.failing.count(run->client) < 2) rollout_.failing.emplace(run->client, run->run);
       }
     }
   }
 
-  // A deployment ends many runs that lived side by side. Only runs that follow each other look like jobs.
   void NoteJob(const ShortRun& run) {
-    const auto [last, is_first] =
-        rollout_.last_job_ended_at.emplace(ConfigGroupHash(run.name_space), run.ended_at);
-    if (is_first || run.ended_at - run.lasted < last->second) return;
-    last->second = run.ended_at;
-    internal::ConfigGroupCounts& group = rollout_.background[last->first];
+    internal::ConfigGroupCounts& group = rollout_.background[ConfigGroupHash(run.name_space)];
+    const auto end_s = static_cast<int32_t>(absl::ToInt64Seconds(run.ended_at - rollout_.first_counted_at));
+    const int32_t start_s = end_s - static_cast<int32_t>(absl::ToInt64Seconds(run.lasted));
+    if (group.short_runs() == 0) group.set_first_end_s(end_s);
+    if (group.short_runs() == 0 || start_s > group.last_start_s()) group.set_last_start_s(start_s);
     group.set_short_runs(std::min(group.short_runs() + 1, kShortRunsOfJobs));
   }
 

@@ -55,9 +55,9 @@ class RolloutEvidence {
   struct Rollout {
     std::string name_space;
     absl::flat_hash_map<uint64_t, Run> runs;
-    std::multimap<uint64_t, uint64_t> failing;             // ConfigTotals.failing: the runs by client
-    absl::flat_hash_set<uint64_t> settled;                 // clients whose run was old when it got the target
-    std::map<uint64_t, absl::Duration> last_job_ended_at;  // by group
+    std::multimap<uint64_t, uint64_t> failing;  // ConfigTotals.failing: the runs by client
+    absl::flat_hash_set<uint64_t> settled;      // clients whose run was old when it got the target
+    absl::Duration first_counted_at;
     std::map<uint64_t, internal::ConfigGroupCounts>
         background;  // the fields that describe the time without the target
     absl::Duration counted_at = -absl::InfiniteDuration();

@@ -75,7 +75,12 @@ struct JudgedGroup {
     unregistered += counts.unregistered();
     like_jobs += counts.like_jobs();
     short_runs += counts.short_runs();
-    if (short_runs >= kShortRunsOfJobs) memory.set_has_jobs(true);
+    if (counts.short_runs() > 0) {
+      first_end_s = std::min(first_end_s, counts.first_end_s());
+      last_start_s = std::max(last_start_s, counts.last_start_s());
+    }
+    // A deployment ends many runs that lived side by side. Only runs that follow each other look like jobs.
+    if (short_runs >= kShortRunsOfJobs && last_start_s > first_end_s) memory.set_has_jobs(true);
     if (counts.had_instances()) memory.set_had_instances(true);
     if (counts.had_others()) memory.set_had_others(true);
   }
@@ -109,6 +114,7 @@ struct JudgedGroup {
   uint32_t at_start = 0, clients = 0, back = 0, well = 0, young = 0, unwell = 0, closed = 0;
   uint32_t instances = 0, critical = 0, unregistered = 0, like_jobs = 0, short_runs = 0;
   uint32_t lost = 0, lost_twice = 0, leaving = 0;  // 0 if the user has set a limit on lost clients
+  int32_t first_end_s = INT32_MAX, last_start_s = INT32_MIN;
   std::set<std::string> lost_ids;
   internal::ConfigGroupMemory memory;
 };

@@ -22,8 +22,8 @@ inline constexpr absl::Duration kLongestAgeOfEvidence = absl::Minutes(10);
 inline absl::Duration AgeOfEvidence(uint32_t bake_s) {
   return std::min(absl::Seconds(uint64_t{bake_s} * 2 / 3), kLongestAgeOfEvidence);
 }
-// A namespace has jobs if, without the target, one short run has followed another so often.
-inline constexpr uint32_t kShortRunsOfJobs = 2;
+// A namespace with jobs has had at least so many short runs without the target.
+inline constexpr uint32_t kShortRunsOfJobs = 3;
 
 struct RolloutFacts {
   const v1::RolloutGuard& guard;
