@@ -121,7 +121,7 @@ class ApplyRun {
              step.action != Step::Action::kRecord;
     };
     if (has_only_drift && options_.dry_run && !session_.json() && std::ranges::any_of(plan_.steps, is_revert))
-      session_.Note("without --dry-run, the steps back to earlier content are taken despite the refusal");
+      session_.Note("without --dry-run, the steps back to earlier content may be taken despite the refusal");
     if (has_only_drift && !options_.dry_run) {
       if (const absl::Status status = RunReverts(session_, options_, &plan_); !status.ok())
         return Fail(status, NextStep(status));

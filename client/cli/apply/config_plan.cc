@@ -47,11 +47,11 @@ void RefuseIfAborted(Step* step) {
   if (aborted == 0) return;
   const v1::Rollout& rollout = step->state->rollout;
   const bool has_reason = rollout.target() == aborted && !rollout.reason().empty();
-  step->Refuse(step->declared->place,
-               absl::StrCat("release ", aborted, " had these changes, and was aborted",
-                            has_reason ? ": " + Printable(rollout.reason()) : "",
-                            ". Revert or correct them. To send them again, ", SeenAdvice(*step, "--retry"),
-                            step->goes_back ? ". " + AdviceInOutage(*step) : ""));
+  step->was_aborted = true;
+  step->RefuseForDrift(absl::StrCat(
+      "release ", aborted, " had these changes, and was aborted",
+      has_reason ? ": " + Printable(rollout.reason()) : "", ". Revert or correct them. To send them again, ",
+      SeenAdvice(*step, "--retry"), step->goes_back ? ". " + AdviceInOutage(*step) : ""));
 }
 
 void CheckSecrets(Step* step, std::vector<std::string>* notes) {

@@ -35,7 +35,7 @@ struct Step {
     has_only_drift = false;
   }
 
-  // For a refusal that comes from a change by hand, and not from a fault in the files.
+  // For a refusal that comes from a change by hand or an abort, and not from a fault in the files.
   void RefuseForDrift(const std::string& why) {
     const bool has_no_fault = outcome != Outcome::kRefused || has_only_drift;
     Refuse(declared->place, why);
@@ -57,6 +57,7 @@ struct Step {
   bool goes_back = false;                    // The declared content is current, or has been.
   bool completes = false;                    // Only for kFollow: everybody gets the release at once.
   bool has_only_drift = false;
+  bool was_aborted = false;         // It is refused, because a rollout of its changes was aborted.
   std::set<std::string> waits_for;  // The step is held while one of these namespaces rolls out.
   uint64_t release = 0;             // once it is published
 

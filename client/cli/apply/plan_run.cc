@@ -234,6 +234,9 @@ absl::Status RunPlan(Session& session, const RunOptions& options, Plan* plan) {
 }
 
 absl::Status RunReverts(Session& session, const RunOptions& options, Plan* plan) {
+  // After an abort, earlier content in another namespace may be the same bad change. Only stopping is safe
+  // then.
+  const bool only_stops = std::ranges::any_of(plan->steps, &Step::was_aborted);
   std::set<std::string> refused, left_out;
   for (const Step& step : plan->steps) {
     if (step.outcome != Step::Outcome::kRefused) continue;
@@ -245,9 +248,9 @@ absl::Status RunReverts(Session& session, const RunOptions& options, Plan* plan)
     if (step.declared == nullptr || step.action == Step::Action::kRecord || refused.contains(step.name))
       continue;
     // The earlier content may need what the same commit changes in a parent.
-    if (step.goes_back && std::ranges::none_of(step.waits_for, [&](const std::string& name) {
-          return left_out.contains(name);
-        })) {
+    if ((only_stops ? step.is_revert : step.goes_back) &&
+        std::ranges::none_of(step.waits_for,
+                             [&](const std::string& name) { return left_out.contains(name); })) {
       steps.push_back(&step);
     } else {
       left_out.insert(step.name);

@@ -69,7 +69,7 @@ std::string KeyOfView(const ClientView& client) {
                       absl::StrJoin(client.withheld, ","));
 }
 
-void AddDifference(const ClientView& from, const ClientView& to, StepWriter* writer) {
+void AddViewChange(const ClientView& from, const ClientView& to, StepWriter* writer) {
   auto before = from.view->items().begin();
   const auto before_end = from.view->items().end();
   for (const ConfigView::Item& item : to.view->items()) {
@@ -119,7 +119,7 @@ absl::StatusOr<ConfigWatchStep> ConfigWatchSteps::Make(const ClientView& from, c
   if (from.view == nullptr) {
     writer.AddAll();
   } else {
-    AddDifference(from, to, &writer);
+    AddViewChange(from, to, &writer);
   }
   if (!writer.status().ok()) return writer.status();
   ConfigWatchStep step;
