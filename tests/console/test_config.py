@@ -128,7 +128,7 @@ def test_the_dialog_proposes_a_guard(console, calls, watch):
     console.open("config", namespace=name, item="port")
     console.act("Edit", {"Value": "81"})
     assert console.act("Roll out in steps", {"Steps": "100%"}).endswith("--max-rejected 0 --bake 10m")
-    console.expect("0 of 1 selected clients", "if they keep crashing")
+    console.expect("0 of 1 selected client", "if they keep crashing")
     assert report(calls, name, "a", rejected=True)
     console.expect("is aborted")
 
@@ -196,7 +196,7 @@ def test_html_in_a_configuration_and_its_aborted_rollout_is_shown_as_text(consol
     console.act("Edit", {"Value": HTML * 2})
     console.expect(HTML * 2, within=".diff")
     console.check_clean()
-    console.act("Roll out in steps", {"Steps": f"zone:{HTML}", "Comment": HTML})
+    console.act("Roll out in steps", {"Steps": f"zone:{HTML}", "Rejections allowed": "1", "Comment": HTML})
     console.expect(f"1. zone:{HTML}", "0 of 1 selected client")
     assert report(calls, name, HTML, rejected=True, reason=HTML)
     console.expect(HTML, within=".finds")

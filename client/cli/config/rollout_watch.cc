@@ -199,8 +199,8 @@ absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchAr
   int complete_looks = 0;
   int lonely_looks = 0;
   bool away = false;
-  const absl::Status late = absl::DeadlineExceededError("the rollout of " + arguments.name_space +
-                                                        " has not ended in time, and goes on");
+  absl::Status late = absl::DeadlineExceededError("the rollout of " + arguments.name_space +
+                                                  " has not ended in time, and goes on");
   for (;; std::this_thread::sleep_for(kBetweenLooks)) {
     const auto response = config.GetRollout(request);
     if (!response.ok()) {

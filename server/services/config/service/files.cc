@@ -84,8 +84,7 @@ void ReadImportTarget(ConfigReads& reads, Drafts& drafts, const Caller& caller, 
     read.set_namespace_(name);
     read.set_withhold_secrets(true);
     return reads.GetRelease(
-        caller, std::move(read),
-        [done = std::move(done)](absl::StatusOr<v1::GetReleaseResponse> found) mutable {
+        caller, read, [done = std::move(done)](absl::StatusOr<v1::GetReleaseResponse> found) mutable {
           if (!found.ok()) return done(found.status());
           done(ImportTarget{found->header(), found->release().number(), std::move(*found->mutable_items())});
         });
@@ -232,7 +231,7 @@ void ConfigFiles::Export(const Caller& caller, const v1::ExportConfigRequest& re
   read.set_namespace_(request.namespace_());
   read.set_number(request.release());
   read.set_withhold_secrets(true);
-  reads_.GetRelease(caller, std::move(read), std::move(write));
+  reads_.GetRelease(caller, read, std::move(write));
 }
 
 void ConfigFiles::CheckItem(const Caller& caller, v1::CheckItemRequest request,

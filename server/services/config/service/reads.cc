@@ -246,7 +246,7 @@ void ConfigReads::History(const Caller& caller, const v1::HistoryRequest& reques
   if (absl::Status status = CheckLimit(request.limit(), config_limits::kHistory); !status.ok()) {
     return done(status);
   }
-  const ReadOptions read = request.read();
+  const ReadOptions& read = request.read();
   ReadNamespace<v1::HistoryResponse>(
       caller, request.namespace_(), read,
       [caller, this, name = request.namespace_(), done = std::move(done)](auto found) mutable {

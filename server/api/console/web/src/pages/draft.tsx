@@ -109,7 +109,7 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
         command={({ steps, rejected, minutes, service, comment, abort }) =>
           cairn("config rollout start", [namespace, draft], {
             "draft-revision": revision,
-            step: lines(steps),
+            step: lines(steps).map((step) => step.replace(/\s*([,|])\s*/g, "$1")),
             "max-rejected": rejected,
             bake: minutes && `${minutes}m`,
             service,
