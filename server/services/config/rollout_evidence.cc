@@ -33,7 +33,7 @@ class RolloutEvidence::Counting {
     groups_ = rollout_.background;
     for (const RolloutClient& client : clients) CountPresent(client);
     CountAbsent();
-    // The target may have ended these runs before anybody could ask for them.
+    // Withdraw the excuse of clients that were fine when they got the target, even if they have died since.
     for (const auto& [client, run] : sum_.failing()) {
       if (rollout_.runs.contains(run) || (run != client && rollout_.settled.contains(client)))
         totals_.add_returned(run);
@@ -121,7 +121,7 @@ class RolloutEvidence::Counting {
     const bool has_failed = run.failed_since <= now_;
     if (health.has_value() ? health->is_by_hand : run.had_instance && !has_failed) return;
 
-    // What a user's own limit tolerates does not hold the step either.
+    // Count a run as well if the user's own limit judges its fault, so that it cannot delay the step too.
     const v1::RolloutGuard& guard = name_space_.guard;
     const bool is_tolerated =
         (run.failures > 0 && !guard.unhealthy_limit_is_implied()) ||
@@ -175,7 +175,7 @@ class RolloutEvidence::Counting {
     if (!is_healthy || (!is_well && client.watching_for > absl::Seconds(3)))
       run.well_since = absl::InfiniteDuration();
     if (is_well) run.well_since = std::min(run.well_since, now_);
-    // A proxy may move a client more often than it could grow old at one member.
+    // Take over the run's age from its last member, because a proxy may move it before it is old enough.
     if (const auto moved = sum_.departures().find(client.run);
         moved != sum_.departures().end() && moved->second.has_well_s()) {
       run.was_healthy = run.had_instance;

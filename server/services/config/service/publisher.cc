@@ -135,7 +135,7 @@ void Publisher::CheckRolloutPlan(const CallPtr& call) {
 }
 
 void Publisher::Enqueue(const CallPtr& call) {
-  // For such a plan, the stage before has caught up with the feature level.
+  // Older members would ignore these fields, so drop them. CheckRolloutPlan() has caught up with the level.
   if (call->rollout.guard().weighs_evidence() &&
       store_.kernel().store().level() < storage::Level::kFairGuards) {
     DropEvidence(&call->rollout);
