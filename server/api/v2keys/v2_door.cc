@@ -1,5 +1,6 @@
 #include "server/api/v2keys/v2_door.h"
 
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -41,6 +42,14 @@ HttpResponse AnswerOfChange(Kernel& kernel, const internal::V2Result& result, bo
   return V2Answer(kernel, created ? 201 : 200, json, index);
 }
 
+// A member that stops, is behind, damaged or overloaded could not judge the right, and says so.
+HttpResponse RefusalOfRead(Kernel& kernel, const absl::Status& status) {
+  if (!absl::IsUnavailable(status) && !absl::IsDataLoss(status) && !absl::IsResourceExhausted(status))
+    return V2ErrorAnswer(kernel, ClientError::kPermissionDenied);
+  return V2ErrorAnswer(kernel, V2Error{300, std::string(status.message())},
+                       kernel.store_status().revision().value());
+}
+
 }  // namespace
 
 V2Door::V2Door(const V2DoorOptions& options)
@@ -67,7 +76,7 @@ void V2Door::Serve(const HttpRequest& request, HttpReply reply) {
   kernel_.Authorize(caller, std::move(needs),
                     lifetime_.Guard([this, parsed = std::move(parsed),
                                      reply = std::move(reply)](const absl::Status& status) mutable {
-                      if (!status.ok()) return reply(V2ErrorAnswer(kernel_, ClientError::kPermissionDenied));
+                      if (!status.ok()) return reply(RefusalOfRead(kernel_, status));
                       if (parsed.wait) return Wait(parsed, std::move(reply));
                       Read(parsed, std::move(reply));
                     }));

@@ -11,8 +11,11 @@ void RefusalWaits::Add(const Caller& caller, Kind kind, size_t bytes, Kernel::Er
   bytes += kBytesPerCall;
   const size_t room = caller.user().empty() ? kMaxBytes / 2 : kMaxBytes;
   const bool is_full = !caller.HasRoom(&Usage::waiting_reads, bytes_ + bytes, room);
-  if (is_full || LacksLeader(absl::ZeroDuration()) || reads_.BarrierRefusal() != ClientError::kOk) {
-    const ClientError error = is_full ? ClientError::kTooManyRequests : ClientError::kOk;
+  const ClientError no_barrier = reads_.BarrierRefusal();
+  if (is_full || LacksLeader(absl::ZeroDuration()) || no_barrier != ClientError::kOk) {
+    // A learner decides by its own state. A stopped or damaged member sends the client to another member.
+    ClientError error = no_barrier == ClientError::kNotSupportedForLearner ? ClientError::kOk : no_barrier;
+    if (is_full) error = ClientError::kTooManyRequests;
     // A write that will be proposed must not overtake the caller's waiting writes.
     const auto is_earlier_write = [&caller](const Waits::value_type& wait) {
       return wait.second.caller == caller.usage() && wait.second.kind != Kind::kCall;

@@ -121,6 +121,26 @@ def test_a_member_that_restarts_during_its_rebuild_serves_nothing(server):
             wait_until(lambda: read(key=b"large", serializable=True).count, PATIENCE_SECONDS, "the rebuild")
 
 
+def test_a_damaged_member_does_not_judge_the_right_to_a_key(server):
+    with AuthCluster(server, flags=["--enable-v2"], observers=1) as cluster:
+        observer = cluster.members[1]
+        cluster.root.KV.Put(key=b"large", value=os.urandom(1_000_000))
+        observer_id = cluster.caller(1).Maintenance.Status().header.member_id
+        cluster.enable()
+        ann = {"Authorization": cluster.user("ann", ("READ", b"mine")).token}
+
+        def read():
+            status, _, text = ask_http(observer.endpoint, "GET", "/v2/keys/other", headers=ann)
+            return status, text
+
+        observer.terminate()
+        with ThinLink.before(observer, limit=300_000):  # The rebuild never ends.
+            observer.start()
+            wait_until(lambda: read()[0] == 401, PATIENCE_SECONDS, "the refusal of a healthy member")
+            cluster.root.Maintenance.Alarm(action="ACTIVATE", alarm="CORRUPT", memberID=observer_id)
+            wait_until(lambda: "corrupt cluster" in read()[1], PATIENCE_SECONDS, "the answer of a damaged member")
+
+
 @pytest.mark.parametrize("policy", ["round_robin", "pick_first"])
 def test_a_joining_member_costs_a_client_with_several_addresses_no_call(server, policy):
     with AuthCluster(server, observers=1, start=False) as cluster:

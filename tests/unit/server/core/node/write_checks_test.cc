@@ -209,6 +209,13 @@ TEST_F(WriteChecksTest, AStopIsNoRefusalOfARight) {
   const Answer waiting = Send(behind, ann_, "put {key: 'b'}");
   behind.node().Stop();
   EXPECT_EQ(Await(waiting).error, ClientError::kStopped);
+  EXPECT_EQ(AsAnn(behind, "put {key: 'b'}"), ClientError::kStopped);
+}
+
+TEST_F(WriteChecksTest, ADamagedMemberSendsARefusedWriterElsewhere) {
+  sim::Member& behind = MemberBehindAGrant();
+  ASSERT_TRUE(behind.node().ReportDamage(absl::DataLossError("a wrong checksum")).ok());
+  EXPECT_EQ(AsAnn(behind, "put {key: 'b'}"), ClientError::kCorrupt);
 }
 
 }  // namespace
