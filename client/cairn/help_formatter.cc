@@ -26,10 +26,10 @@ std::pair<std::string, std::string> WithSortedNames(const char* label,
 
 // CLI11 names a value by its C++ type and its checks, as in "FLOAT:FLOAT in [0 - 100]". Only choices help.
 std::string PlainTypeName(const std::string& type) {
-  if (type.find(":{") != std::string::npos) return type;
   const std::string kind = type.substr(0, type.find(':'));
-  if (kind == "INT" || kind == "UINT" || kind == "FLOAT") return "NUMBER";
-  return kind == "TEXT" ? kind : type;
+  const std::string choices = type.substr(std::min(type.find(":{"), type.size()));
+  if (kind == "INT" || kind == "UINT" || kind == "FLOAT") return "NUMBER" + choices;
+  return kind == "TEXT" ? kind + choices : type;
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/arguments.h"
@@ -18,6 +19,7 @@
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "proto/errors.h"
 
 namespace cairn::client {
 namespace {
@@ -333,6 +335,14 @@ int Delete(Session& session, const DeleteArguments& arguments) {
   request.set_abort_rollout(arguments.abort_rollout);
   if (arguments.base.has_value()) request.set_base(*arguments.base);
   const auto response = ConfigClient(session.client()).Delete(request);
+  const std::string rollout_runs(InfoOf(ClientError::kConfigRolloutRunning).text);
+  if (absl::StrContains(response.status().message(), rollout_runs)) {
+    // The member's advice names the API's field, so replace it with the flag.
+    PrintError(session.err(), session.format(),
+               absl::FailedPreconditionError(absl::StrCat(arguments.name_space, ": ", rollout_runs)),
+               "promote or abort it first, or add --abort-rollout");
+    return kExitFailed;
+  }
   if (!response.ok()) return session.FailOrNo(response.status());
   if (session.json()) {
     session.PrintJson({{"header", ToJson(response->header())},

@@ -108,6 +108,14 @@ def test_a_step_drops_no_condition(folder):
         assert folder.config("get", "port", "--value-only", *client) == f"{port}\n"
 
 
+def test_a_delete_during_a_rollout_names_the_flag(folder):
+    folder.config("set", "port", "old")
+    folder.config("set", "port", "new", "--draft", "draft")
+    folder.config("rollout start", "--step", "zone:x")
+    assert "add --abort-rollout" in folder.config("delete", "--yes", code=1)
+    assert "deleted" in folder.config("delete", "--yes", "--abort-rollout")
+
+
 def test_slips_of_set_and_get_are_named(folder):
     assert "warning: this sets one item" in folder.config("set", "a=1", "b=2")
     assert "warning" not in folder.config("set", "url", "jdbc:db?user=shop")

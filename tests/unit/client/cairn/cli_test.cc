@@ -131,6 +131,8 @@ TEST_F(CliTest, TheHelpBeginsWithEverydayCommandsAndShowsNoTypesOfTheParser) {
   EXPECT_EQ(RunExactly({"cairn", "config", "rollout", "start", "--help"}), kExitOk);
   EXPECT_THAT(out_, HasSubstr("--max-rejected-percent NUMBER\n"));
   EXPECT_THAT(out_, testing::Not(testing::ContainsRegex("FLOAT|UINT|POSITIVE")));
+  EXPECT_EQ(RunExactly({"cairn", "plan", "--help"}), kExitOk);
+  EXPECT_THAT(out_, HasSubstr("--members NUMBER:{1,3,5,7}"));
 }
 
 TEST_F(CliTest, HelpAndVersionAreCommandsToo) {
