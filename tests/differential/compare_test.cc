@@ -202,6 +202,21 @@ TEST(WatchMatcherTest, OnlyEtcdMayLeaveOutThePreviousAndOnlyInTheFirstEventsOfAW
   EXPECT_FALSE(match(true, {whole}, {part}));
 }
 
+TEST(WatchMatcherTest, ASecondEtcdMayLeaveOutThePreviousOnlyInItsFirstEvents) {
+  WatchItem whole = Event("put b, before: put a", 5);
+  whole.without_previous = "put b";
+  const WatchItem part = Event("put b", 5);
+  WatchMatcher matcher;
+  matcher.ExpectEtcdOnBothSides();
+  matcher.CreatedByClient(/*wants_previous=*/true);
+  for (Side side : kSides) matcher.Add(side, {WatchItem::kCreated, "created", 1});
+  for (const WatchItem& item : {whole, whole, whole, whole}) matcher.Add(kEtcd, item);
+  for (const WatchItem& item : {part, part, whole}) matcher.Add(kCairn, item);
+  EXPECT_EQ(matcher.Match(), "");
+  matcher.Add(kCairn, part);
+  EXPECT_NE(matcher.Match(), "");
+}
+
 TEST(WatchMatcherTest, EtcdMayAlsoLeaveOutThePreviousWhereTheClientCanceled) {
   WatchItem whole = Event("put b, before: put a", 5);
   whole.without_previous = "put b";

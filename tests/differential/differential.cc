@@ -191,7 +191,8 @@ int Main(const Options& options) {
   setenv("ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL", "240h", /*replace=*/1);
   auto etcd = Cluster::Start(ClusterOptions{options.etcd, 1, etcd_flags});
   ClusterOptions cairn_options{options.cairn, options.members, {patience}};
-  if (absl::StrCat("/", options.cairn).ends_with("/etcd")) cairn_options.flags = etcd_flags;
+  const bool both_are_etcd = absl::StrCat("/", options.cairn).ends_with("/etcd");
+  if (both_are_etcd) cairn_options.flags = etcd_flags;
   auto cairn = Cluster::Start(cairn_options);
   for (const auto* cluster : {&etcd, &cairn}) {
     if (cluster->ok()) continue;
@@ -205,6 +206,7 @@ int Main(const Options& options) {
   Differences differences(options.max_differences);
   SessionOptions session_options;
   session_options.trace = options.trace;
+  session_options.both_are_etcd = both_are_etcd;
   const std::string version = VersionOf(etcd_target);
   std::printf("the reference is etcd %s\n", version.c_str());
   if (!version.starts_with("3.4.")) {

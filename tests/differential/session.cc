@@ -91,6 +91,7 @@ Session::Session(SessionOptions options, const Target& etcd, const Target& cairn
   for (int i = 0; i < options_.watch_streams; ++i) {
     const int member = static_cast<int>(generator_.Below(cairn_.members()));
     streams_.push_back(std::make_unique<WatchPair>(etcd_, i % etcd_.members(), cairn_, member, &names_));
+    if (options_.both_are_etcd) streams_.back()->ExpectEtcdOnBothSides();
     creates_.push_back(0);
     next_watch_id_.push_back(kFirstPickedWatchId);
   }

@@ -45,8 +45,9 @@ struct SessionOptions {
   std::string prefix;  // empty: the only session, which owns the whole store
   int64_t lease_base = 0;
   int watch_streams = 6;
-  bool is_etcd_34 = true;  // expected_differences.h, 19 to 22
-  bool trace = false;      // print every operation and its outcome
+  bool is_etcd_34 = true;      // expected_differences.h, 19 to 22
+  bool both_are_etcd = false;  // expected_differences.h, 10 and 11
+  bool trace = false;          // print every operation and its outcome
   // Sees every outcome of the second system before it is compared; a test plants a difference with it.
   std::function<void(int64_t operation, Outcome*)> tamper;
 };

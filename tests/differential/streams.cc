@@ -40,11 +40,9 @@ std::string WatchMatcher::MatchOne(int64_t watch_id, Queues* queues) {
     WatchItem& a = etcd.front();
     WatchItem& b = cairn.front();
     const bool excused = canceled_.count(watch_id) > 0;
-    const bool left_out = a.kind == WatchItem::kEvent && b.kind == WatchItem::kEvent &&
-                          !b.without_previous.empty() && a.content == b.without_previous &&
-                          (excused || without_previous_.count(watch_id) > 0);
-    if (a.content == b.content || left_out) {
-      if (!a.without_previous.empty()) without_previous_.erase(watch_id);
+    if (a.content == b.content || LeftOutPrevious(kEtcd, a, b) || LeftOutPrevious(kCairn, b, a)) {
+      if (!a.without_previous.empty()) without_previous_[kEtcd].erase(watch_id);
+      if (!b.without_previous.empty()) without_previous_[kCairn].erase(watch_id);
       if (a.kind == WatchItem::kEvent) {
         ++events_;
         last_revision_[watch_id] = a.revision;
@@ -54,11 +52,11 @@ std::string WatchMatcher::MatchOne(int64_t watch_id, Queues* queues) {
       if (a.kind == WatchItem::kCanceled) canceled_.erase(watch_id);
       if (a.kind == WatchItem::kCreated) {
         last_revision_[watch_id] = 0;
-        without_previous_.erase(watch_id);
-        if (!creations_.empty()) {
-          if (creations_.front()) without_previous_.insert(watch_id);
-          creations_.pop_front();
+        for (std::set<int64_t>& watches : without_previous_) {
+          watches.erase(watch_id);
+          if (!creations_.empty() && creations_.front()) watches.insert(watch_id);
         }
+        if (!creations_.empty()) creations_.pop_front();
         created_.push_back(a);
       }
       etcd.pop_front();
@@ -75,6 +73,13 @@ std::string WatchMatcher::MatchOne(int64_t watch_id, Queues* queues) {
     }
   }
   return "";
+}
+
+bool WatchMatcher::LeftOutPrevious(Side side, const WatchItem& sent, const WatchItem& whole) const {
+  if (side == kCairn && !both_are_etcd_) return false;
+  return sent.kind == WatchItem::kEvent && !whole.without_previous.empty() &&
+         sent.content == whole.without_previous &&
+         (canceled_.contains(sent.watch_id) || without_previous_[side].contains(sent.watch_id));
 }
 
 bool WatchMatcher::empty() const {

@@ -43,6 +43,8 @@ class WatchMatcher {
   // A creation was sent. Until etcd has sent a prev_kv on a watch that wants them, it may leave them out
   // (expected_differences.h, 11).
   void CreatedByClient(bool wants_previous) { creations_.push_back(wants_previous); }
+  // Lets the second side leave out prev_kv where the first one may. Use it only to compare etcd with itself.
+  void ExpectEtcdOnBothSides() { both_are_etcd_ = true; }
 
   // Removes what agrees. Empty, or the first two items that do not.
   std::string Match();
@@ -60,11 +62,15 @@ class WatchMatcher {
  private:
   using Queues = std::array<std::deque<WatchItem>, 2>;
   std::string MatchOne(int64_t watch_id, Queues* queues);
+  // True if `side` sent the event `whole` without its prev_kv, and may do so.
+  bool LeftOutPrevious(Side side, const WatchItem& sent, const WatchItem& whole) const;
 
+  bool both_are_etcd_ = false;
   std::map<int64_t, Queues> queues_;
   std::set<int64_t> canceled_;
-  std::deque<bool> creations_;          // not answered yet: whether prev_kv is wanted
-  std::set<int64_t> without_previous_;  // watches that want prev_kv, and had none from etcd yet
+  std::deque<bool> creations_;  // not answered yet: whether prev_kv is wanted
+  // For each side, the watches that want prev_kv and have had none yet.
+  std::array<std::set<int64_t>, 2> without_previous_;
   std::vector<WatchItem> created_;
   std::map<int64_t, int64_t> last_revision_;
   int64_t events_ = 0;
@@ -83,6 +89,7 @@ class WatchPair {
   WatchPair& operator=(const WatchPair&) = delete;
 
   int cairn_member() const { return cairn_member_; }
+  void ExpectEtcdOnBothSides() { matcher_.ExpectEtcdOnBothSides(); }
   void Send(const etcdserverpb::WatchRequest& request);
 
   // Each returns "" or the difference. Those that wait give up after a time and then say what is missing.
