@@ -271,19 +271,30 @@ def test_it_registers_again_after_its_removal(cairn, shop):
     assert shop.logged("Re-registering") > before
 
 
-def test_it_stays_registered_and_informed_over_its_limit(cairn, shop):
+def test_it_stays_registered_and_informed_over_its_limit(cluster, cairn, shop):
     wait_for_state(cairn, "passing")
     before, (instance,) = shop.logged("Re-registering"), instances_of_shop(cairn)
     cairn("user", "limit", LOGIN[0], "--rate=1")
     try:
+        url = cluster.members[0].flag("listen-spring-config-urls") + "/acme/shop/prod"
+        wanted = shop.logged(DELTA) + 5
+
+        def fetch_until_informed():
+            requests.get(url, auth=LOGIN, timeout=SECONDS).raise_for_status()
+            return shop.logged(DELTA) >= wanted
+
+        wait_until(fetch_until_informed, SECONDS, "five more deltas")
+        assert any(each["over_limit_per_s"] for each in cairn.json("top")["callers"])
+        assert shop.logged("Re-registering") == before
+        # Spring deregisters at each refresh. A heartbeat can then overtake the delayed registration, and gets 404.
         for _ in range(5):
             shop.refresh()
         assert any(each["over_limit_per_s"] for each in cairn.json("top")["callers"])
         shop.wait_for_deltas(3)
+        wait_for_state(cairn, "passing")
     finally:
         cairn("user", "limit", LOGIN[0], "--clear")
     wait_for_state(cairn, "passing")
-    assert shop.logged("Re-registering") == before
     assert [each["id"] for each in instances_of_shop(cairn)] == [instance["id"]]
 
 

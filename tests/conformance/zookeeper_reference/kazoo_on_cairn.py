@@ -12,9 +12,13 @@ for _name in ("OpenSSL", "jks"):
     sys.modules[_name] = types.ModuleType(_name)
 
 import kazoo.testing.harness  # noqa: E402
+from kazoo.client import KazooClient  # noqa: E402
 
 # cairn refuses reconfiguration, read-only mode and SASL. The TLS tests need the key stores.
 LEFT_OUT = ("TestReconfig", "TestReadOnlyMode", "SASL", "TestSSLClient", "TestBuildEnvironment")
+# These tests read a node that another session has just created. ZooKeeper promises to find it only after a sync,
+# because the reader's member can be behind.
+NEED_A_SYNC = ("test_lock_ephemeral",)
 
 
 class Server:
@@ -50,6 +54,18 @@ def _members():
         servers = Servers(cluster)
         kazoo.testing.harness.get_global_cluster = lambda: servers
         yield
+
+
+@pytest.fixture(autouse=True)
+def _sync_before_reads(request, monkeypatch):
+    get = KazooClient.get
+
+    def sync_and_get(client, path, watch=None):
+        client.sync(path)
+        return get(client, path, watch)
+
+    if request.node.name in NEED_A_SYNC:
+        monkeypatch.setattr(KazooClient, "get", sync_and_get)
 
 
 def _runs_on_cairn(item):
