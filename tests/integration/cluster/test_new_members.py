@@ -126,6 +126,7 @@ def test_a_damaged_member_does_not_judge_the_right_to_a_key(server):
         observer = cluster.members[1]
         cluster.root.KV.Put(key=b"large", value=os.urandom(1_000_000))
         observer_id = cluster.caller(1).Maintenance.Status().header.member_id
+        cluster.caller(1).KV.Range(key=b"k")  # The observer needs the large value before its link becomes thin.
         cluster.enable()
         ann = {"Authorization": cluster.user("ann", ("READ", b"mine")).token}
 
