@@ -10,9 +10,10 @@ endfunction()
 set(pytest -m pytest -q -rs -p no:cacheprovider)
 
 released_test(released_checksums LABELS released tree COMMAND checksums.py)
-released_test(released_data LABELS released first COMMAND open_data.py)
+released_test(released_data LABELS released first COMMAND open_data.py --ends)
+released_test(released_data_between LABELS released COMMAND open_data.py --between)
 # The stored members have fixed ports. The script uses its own network namespace where the system allows it.
-set_tests_properties(released_data PROPERTIES RESOURCE_LOCK released_ports COST 300)
+set_tests_properties(released_data released_data_between PROPERTIES RESOURCE_LOCK released_ports COST 300)
 released_test(released_interface LABELS released COMMAND interface.py)
 released_test(released_command_line LABELS released COMMAND ${pytest} test_command_line.py)
 # This matches pytest's summary only if every case was skipped.

@@ -23,6 +23,7 @@ YEARS = 300_000_000
 SHOP = "acme/prod/shop"
 VAULT, HEIR = "acme/secret/vault", "acme/secret/heir"
 TIMED, PAUSED = "acme/rollout/timed", "acme/rollout/paused"
+WEIGHED, WITHDRAWN = "acme/rollout/weighed", "acme/rollout/withdrawn"
 OWNED = {"service": "web-owned", "id": "a", "address": "10.0.5.1"}
 PASSWORD = "recorded"
 ISSUER_URL = "https://issuer.test"
@@ -466,6 +467,40 @@ def fill_level_12(w):
         caller.Admin.ReportBackup(id=12, place="s3:recorded", warn_after_s=TTL, is_copy=True)
 
 
+def fill_level_13(w):
+    """Stores rollouts that weigh evidence, a held service with a taken address, and reports on a backup's copies."""
+
+    def as_root(line):
+        w.cli("--user", f"root:{PASSWORD}", *line.split())
+
+    for namespace in (WEIGHED, WITHDRAWN):
+        as_root(f"config set {namespace} pool 5")
+        as_root(f"config set {namespace} pool 10 --draft next")
+        as_root(f"config rollout start {namespace} next --step 100% --bake 6d --yes")
+    as_root(f"config rollout abort {WITHDRAWN} --reason timeouts")
+
+    def instance(service, n, **more):
+        return {"service": service, "id": f"i{n}", "address": f"10.0.6.{n}", "ports": [{"number": 80}], **more}
+
+    silent = [instance("cut-off", number, ttlS=2, removeAfterS=TTL) for number in range(1, 6)]
+    for instances in (silent, [instance("successor", 5)]):
+        if any(result.get("code") for result in w.post("/v1/registry/register", instances=instances)["results"]):
+            raise Failure(f"not registered: {instances}")
+
+    with Caller(w.member.endpoint) as caller:
+        copy = {"warn_after_s": TTL, "is_copy": True}
+        caller.Admin.ReportBackup(id=13, place="s3:announced", is_behind=True, **copy)
+        caller.Admin.ReportBackup(id=14, place="s3:damaged", is_behind=True, is_damaged=True, **copy)
+
+
+def raise_alarm(member):
+    """Raises NOSPACE as an operator. The member does not clear such an alarm."""
+    api = harness.Api()
+    with harness.Client(api, member.endpoint) as client:
+        own_id = client.Maintenance.Status(api.StatusRequest()).header.member_id
+        client.Maintenance.Alarm(api.AlarmRequest(action=api.AlarmRequest.ACTIVATE, alarm=1, memberID=own_id))
+
+
 def fill(w):
     fill_keys(w)
     use_rpc(w)
@@ -481,6 +516,7 @@ def fill(w):
     fill_level_10(w)
     fill_level_11(w)
     fill_level_12(w)
+    fill_level_13(w)
 
 
 # --- The questions ---
@@ -529,6 +565,11 @@ def questions(compacted):
             ("root", "quota list"),
         )
     ]
+    # A report that is behind changes nothing. Its answer says what the cluster remembers of the copy.
+    asked += [
+        {"rpc": "ReportBackup", "request": {"id": number, "place": place, "warn_after_s": TTL, "is_behind": True}}
+        for number, place in ((12, "s3:recorded"), (13, "s3:announced"), (14, "s3:damaged"))
+    ]
     asked += [{"http": "/kv/app/counter", "send": login_by_jwt(subject)} for subject in ("ann", "web")]
     for past in (3, 6, 8):
         asked.append({"cli": ["-o", "json", "get", "--rev", str(compacted + past), "--prefix", "app/"]})
@@ -545,6 +586,7 @@ def questions(compacted):
         for name in ("web", "checked", "plain", "api", "held", "nobody", "Gr%C3%B6%C3%9Fe%20web")
     ]
     asked += [
+        {"http": "/v1/registry/discover?service=cut-off"},
         {"http": "/v1/registry/discover?service=warning"},
         {"http": "/v1/registry/discover?service=web-owned"},
         {"http": "/v1/registry/discover?namespace=prod&service=billing"},
@@ -599,6 +641,8 @@ def questions(compacted):
         HEIR,
         TIMED,
         PAUSED,
+        WEIGHED,
+        WITHDRAWN,
     ]
     for space in spaces:
         asked += [
@@ -610,6 +654,7 @@ def questions(compacted):
         {"http": "/v1/config/list"},
         {"http": "/v1/config/draft?namespace=acme/signed/shop&draft=owned"},
         {"http": f"/v1/config/get?namespace={TIMED}&id=web-1&labels=canary:yes"},
+        {"http": f"/v1/config/get?namespace={WEIGHED}&id=web-1"},
         {"http": f"/v1/config/diff?namespace={SHOP}&from=1&to=2"},
         {"http": "/v1/config/get?namespace=acme/rollout/running&id=web-1&labels=canary:yes&labels=zoo:1&labels=a:b"},
         {"http": "/v1/config/get?namespace=acme/rollout/running&id=web-1"},

@@ -18,7 +18,9 @@ import threading
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 import archives
+from google.protobuf.json_format import MessageToDict
 from harness import find_build_directory, wait_until
+from harness.auth import Caller
 from harness.cluster import free_port
 
 PATIENCE = 120  # Seconds. This limit only ends a wait that hangs.
@@ -225,6 +227,9 @@ def ask(question, member, cairn):
         return member.wait_for(lambda: _if_in_sync(_ask_cli(question, member, cairn)), "all members to catch up")
     if "cli" in question:
         return _ask_cli(question, member, cairn)
+    if "rpc" in question:
+        with Caller(member.endpoint) as caller:
+            return {"json": MessageToDict(getattr(caller.Admin, question["rpc"])(**question["request"]))}
     method, path = question.get("method", "GET"), question["http"]
     status, headers, body = request(member.endpoint, method, path, question.get("body"), question.get("send"))
     answer = {"status": status, **_recordable(body)}
@@ -233,6 +238,10 @@ def ask(question, member, cairn):
         answer = {"status": status, "json": {name: error[name] for name in ("code", "errorCode") if name in error}}
     wanted = {name: headers.get(name) for name in question.get("headers", ())}
     return {**answer, "headers": wanted} if wanted else answer
+
+
+def describe(question):
+    return question.get("http") or question.get("rpc") or "cairn " + " ".join(question["cli"])
 
 
 def _ask_cli(question, member, cairn):

@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """Opens the data that each release stored with this build, and compares all answers with the release's.
 
-usage: open_data.py [CASE...]
+usage: open_data.py [--ends | --between] [CASE...]
 
 The cases are the archives in a release's data/, without their suffix. The default is all of them.
+--ends opens only the oldest and the newest release's data, and --between opens the others'.
 """
 
 import json
@@ -17,7 +18,7 @@ import members
 import programs
 from members import Agent, Failure, Member, ask, cli, differences, request
 
-CASES = ("three-stopped", "three-killed", "one-stopped", "one-killed", *members.BACKUPS, "agent")
+CASES = ("three-stopped", "three-killed", "one-stopped", "one-killed", *members.BACKUPS, "agent", "alarm")
 
 
 class Case:
@@ -32,7 +33,8 @@ class Case:
 
     def run(self):
         try:
-            {"backup": self.open_backup, "agent": self.open_agent}.get(self.name.split("-")[0], self.open_cluster)()
+            openers = {"backup": self.open_backup, "agent": self.open_agent, "alarm": self.open_alarm}
+            openers.get(self.name.split("-")[0], self.open_cluster)()
             for process in reversed(self.running):
                 if (code := process.stop()) != 0:
                     self.problems.append(f"{process.name} exited with {code} on SIGTERM: {process.last_log_line()}")
@@ -77,6 +79,19 @@ class Case:
         agent.start()
         self.note("agent", differences(self.expected["agent"], agent.answers()))
 
+    def open_alarm(self):
+        """An operator's alarm stays until an operator disarms it."""
+        archives.unpack(self.release / "data" / "alarm.tar.xz", self.folder)
+        member = Member(self.cairnd, self.folder, "s1", self.expected["peers"]["s1"])
+        self.running.append(member)
+        member.start()
+        member.wait_for(lambda: request(member.endpoint, "GET", "/readyz")[0] == 200, "a ready member")
+        alarm = ask({"cli": ["-o", "json", "alarm", "list"]}, member, self.cairn)
+        self.note("alarm", differences({"json": {"alarms": [{"alarm": "NOSPACE"}]}}, alarm))
+        self.note("a put", differences(507, request(member.endpoint, "PUT", "/kv/new", "refused")[0]))
+        cli(self.cairn, member.endpoint, ["alarm", "disarm"])
+        self.write(member)
+
     def start(self, peer_ports):
         self.running = [Member(self.cairnd, self.folder, name, port) for name, port in peer_ports.items()]
         members.start_members(self.running)
@@ -89,7 +104,7 @@ class Case:
 
     def compare(self, questions, member):
         for question in questions:
-            what = question.get("http") or "cairn " + " ".join(question["cli"])
+            what = members.describe(question)
             self.note(f"{member.name} {what}", differences(question["answer"], ask(question, member, self.cairn)))
 
     def compare_last_writes(self, late):
@@ -108,13 +123,15 @@ class Case:
             self.problems.append(f"{member.name}: a new write cannot be read (cairn put: {code}, GET /kv: {status})")
 
 
-def main(names):
+def main(arguments):
+    ends = {programs.FIRST_RELEASE, programs.newest_release()}
+    choices = {"--ends": ends, "--between": set(programs.releases()) - ends}
+    commits = sorted(choices.get(arguments[0], programs.releases()) if arguments else programs.releases())
+    names = [name for name in arguments if name not in choices]
     if set(names) - set(CASES):
         sys.exit(f"{__doc__}\nCases: {' '.join(CASES)}")
     members.enter_own_network()
-    answers = {
-        commit: json.loads((programs.HERE / commit / "expected.json").read_text()) for commit in programs.releases()
-    }
+    answers = {commit: json.loads((programs.HERE / commit / "expected.json").read_text()) for commit in commits}
     checked_ports = {expected["checked"] for expected in answers.values()}
     peer_ports = {port for expected in answers.values() for port in expected["peers"].values()}
     holders = {port: members.reserve_port(port) for port in checked_ports | peer_ports}

@@ -27,7 +27,7 @@ import members
 import programs
 import recorded
 import replay_logs
-from contents import CHECKED, PASSWORD, Writer, fill, questions
+from contents import CHECKED, PASSWORD, Writer, fill, questions, raise_alarm
 from members import ANY, Failure, Member, ask, differences, request, start_members
 
 PEERS = {"m1": 34117, "m2": 34127, "m3": 34137, "m4": 34147, "s1": 34157, "o1": 34177}
@@ -62,6 +62,17 @@ def keep_stable(value, other):
     if isinstance(value, list) and isinstance(other, list) and len(value) == len(other):
         return [keep_stable(item, other[i]) for i, item in enumerate(value)]
     return value if value == other else ANY
+
+
+def to_text(value, indent=""):
+    """Returns JSON with one question and its answer in each line."""
+    inner = indent + " "
+    if isinstance(value, dict):
+        lines = [f"{inner}{json.dumps(name)}: {to_text(item, inner)}" for name, item in value.items()]
+        return "{\n" + ",\n".join(lines) + f"\n{indent}}}"
+    if isinstance(value, list) and any(isinstance(item, dict) for item in value):
+        return "[\n" + ",\n".join(inner + json.dumps(item, ensure_ascii=False) for item in value) + f"\n{indent}]"
+    return json.dumps(value, ensure_ascii=False)
 
 
 # --- The directories ---
@@ -114,11 +125,12 @@ class Recorder:
         try:
             self.record_three_members()
             self.record_one_member()
+            self.record_alarm()
             self.mark_restored()
         finally:
             for process in self.processes:
                 process.stop(signal.SIGKILL)
-        (self.release / "expected.json").write_text(json.dumps(self.expected, ensure_ascii=False, indent=1) + "\n")
+        (self.release / "expected.json").write_text(to_text(self.expected) + "\n")
 
     def member(self, name, cluster, *flags):
         urls = ",".join(f"{each}=http://127.0.0.1:{PEERS[each]}" for each in cluster)
@@ -156,6 +168,15 @@ class Recorder:
         w = Writer(alone)
         fill(w)
         self.record_cluster("one", [alone], w)
+
+    def record_alarm(self):
+        """The alarm has a directory of its own, because it stops all writes."""
+        shutil.rmtree(self.folder / "s1")
+        alone = self.member("s1", ["s1"])
+        start_members([alone])
+        raise_alarm(alone)
+        alone.stop()
+        self.pack("alarm", ["s1"])
 
     def record_cluster(self, size, running, w):
         """Packs the directories twice: after an orderly stop, and after a kill during writes."""
@@ -239,7 +260,7 @@ class Recorder:
             missing = list(differences(question["answer"], ask(question, member, self.cairn)))
             question["restored"] = not missing
             if missing:
-                print("Differs after a restore:", question.get("http") or question.get("cli"), missing[0])
+                print("Differs after a restore:", members.describe(question), missing[0])
 
 
 def record_logs(release, released_replay=None):
