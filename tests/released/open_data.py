@@ -87,7 +87,7 @@ class Case:
         member.start()
         member.wait_for(lambda: request(member.endpoint, "GET", "/readyz")[0] == 200, "a ready member")
         alarm = ask({"cli": ["-o", "json", "alarm", "list"]}, member, self.cairn)
-        self.note("alarm", differences({"json": {"alarms": [{"alarm": "NOSPACE"}]}}, alarm))
+        self.note("alarm", differences({"json": {"alarms": [{"alarm": "nospace"}]}}, alarm))
         self.note("a put", differences(507, request(member.endpoint, "PUT", "/kv/new", "refused")[0]))
         cli(self.cairn, member.endpoint, ["alarm", "disarm"])
         self.write(member)
