@@ -103,16 +103,18 @@ absl::Status RunHasAll(const Options& options, Meter& meter) {
   request.set_count_only(true);
   request.set_serializable(true);
   const Clock::time_point deadline = Clock::now() + kMaintenancePatience;
+  std::string last;
   while (Clock::now() < deadline) {
     etcdserverpb::RangeResponse response;
-    if (CallOnce(options, "/etcdserverpb.KV/Range", request, &response).ok() &&
-        response.count() >= static_cast<int64_t>(options.keys)) {
+    const absl::Status status = CallOnce(options, "/etcdserverpb.KV/Range", request, &response);
+    last = status.ok() ? absl::StrCat("it has ", response.count(), " of ", options.keys) : status.ToString();
+    if (status.ok() && response.count() >= static_cast<int64_t>(options.keys)) {
       meter.Set("monotonic_s", Seconds(Clock::now().time_since_epoch()));
       return absl::OkStatus();
     }
     Reactor().Run(Clock::now() + kPoll);
   }
-  return absl::DeadlineExceededError("it does not get all keys");
+  return absl::DeadlineExceededError("it does not get all keys: " + last);
 }
 
 }  // namespace cairn::load

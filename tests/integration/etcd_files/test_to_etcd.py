@@ -55,17 +55,19 @@ def saved(server, tmp_path_factory):
         instance = {"service": "web", "id": "web-1", "address": "10.0.0.7", "ttl_s": 3600}
         registered = root.Registry.Register(instances=[instance]).header.revision
         wait_until(lambda: revision_of(root) > registered, PATIENCE_SECONDS, "the health plan")
+        path = source.save(tmp_path_factory.mktemp("saved") / "back.db")
+        revision = revision_of(root)
         yield types.SimpleNamespace(
             source=source,
-            path=source.save(tmp_path_factory.mktemp("saved") / "back.db"),
+            path=path,
             compacted=compacted,
-            revision=revision_of(root),
+            revision=revision,
             token=token,
             present=present_of(root),
             history=history_of(root, compacted),
             events=events_from(root, compacted),
             own_data=own_data_of(root),
-            hash=root.Maintenance.HashKV().hash,
+            hash=root.Maintenance.HashKV(revision=revision).hash,
         )
 
 
@@ -91,7 +93,8 @@ def check_nothing_is_lost(saved, target):
     assert present_of(root) == saved.present
     assert history_of(root, saved.compacted) == saved.history
     assert own_data_of(root) == saved.own_data
-    assert root.Maintenance.HashKV().hash == saved.hash  # The hash covers the history of both key spaces.
+    # The hash covers the history of both key spaces. The new leader's health plan adds a later revision.
+    assert root.Maintenance.HashKV(revision=saved.revision).hash == saved.hash
     with Caller(target.endpoints[0], saved.token) as ann:
         assert len(ann.Registry.Discover(service="web").instances) == 1
     with Caller(target.endpoints[0], saved.source.root.token) as old_session:
