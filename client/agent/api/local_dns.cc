@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "boost/asio/ip/udp.hpp"
+#include "common/listen_backlog.h"
 
 namespace cairn::agent {
 namespace {
@@ -51,7 +52,7 @@ absl::Status LocalDns::Listen() {
   if (!error) error = acceptor_.open(tcp_endpoint.protocol(), error);
   if (!error) error = acceptor_.set_option(boost::asio::socket_base::reuse_address(true), error);
   if (!error) error = acceptor_.bind(tcp_endpoint, error);
-  if (!error) error = acceptor_.listen(boost::asio::socket_base::max_listen_connections, error);
+  if (!error) error = acceptor_.listen(kListenBacklog, error);
   if (error) {
     return absl::UnavailableError(absl::StrCat("cannot answer DNS on ", address_.host, ":", address_.port,
                                                ": ", error.message(), "; give it another address by dns: …"));

@@ -16,6 +16,7 @@
 #include "boost/beast/http/string_body.hpp"
 #include "boost/beast/http/write.hpp"
 #include "common/browser_rules.h"
+#include "common/listen_backlog.h"
 
 namespace cairn::agent {
 namespace {
@@ -180,7 +181,7 @@ absl::StatusOr<std::unique_ptr<LocalHttp>> LocalHttp::Listen(boost::asio::io_con
   if (!error) shared->acceptor.open(endpoint.protocol(), error);
   if (!error) shared->acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) shared->acceptor.bind(endpoint, error);
-  if (!error) shared->acceptor.listen(boost::asio::socket_base::max_listen_connections, error);
+  if (!error) shared->acceptor.listen(kListenBacklog, error);
   if (error) {
     return absl::UnavailableError(absl::StrCat("cannot listen on ", host, ":", port, ": ", error.message(),
                                                "; give it another address by listen: …"));

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "boost/asio/steady_timer.hpp"
+#include "common/listen_backlog.h"
 
 namespace cairn::rpc {
 namespace {
@@ -92,7 +93,7 @@ absl::StatusOr<std::unique_ptr<TcpListener>> TcpListener::Open(boost::asio::io_c
   if (!error) error = NoticeBrokenConnections(state->acceptor);
   if (!error) state->acceptor.non_blocking(true, error);
   if (!error) state->acceptor.bind(endpoint, error);
-  if (!error) state->acceptor.listen(boost::asio::socket_base::max_listen_connections, error);
+  if (!error) state->acceptor.listen(kListenBacklog, error);
   if (error) return ListenError(address, port, error);
   Accept(state);
   return std::unique_ptr<TcpListener>(new TcpListener(std::move(state)));

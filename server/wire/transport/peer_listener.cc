@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/format_id.h"
+#include "common/listen_backlog.h"
 
 namespace cairn::server {
 namespace {
@@ -38,7 +39,7 @@ absl::StatusOr<uint16_t> PeerListener::ListenOn(const tcp::endpoint& endpoint, c
   if (!error) acceptor.set_option(Acceptor::reuse_address(true), error);
   if (!error && endpoint.address().is_v6()) acceptor.set_option(boost::asio::ip::v6_only(v6_only), error);
   if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(boost::asio::socket_base::max_listen_connections, error);
+  if (!error) acceptor.listen(kListenBacklog, error);
   if (error == boost::asio::error::address_in_use) {
     return absl::UnavailableError(
         absl::StrCat("cannot listen for peers on ", url.ToString(),
