@@ -5,7 +5,7 @@
 namespace cairn::server {
 
 HashQueue::HashQueue(Loop& loop, size_t threads)
-    : loop_(loop), threads_(threads), pool_(threads, /*niceness=*/10) {}
+    : loop_(loop), threads_(threads), usual_pool_(threads), crowd_pool_(threads, /*niceness=*/10) {}
 
 void HashQueue::Add(Job job) {
   if (waiting_ >= kMaxWaiting) return job.done(ClientError::kTooManyRequests);
@@ -31,7 +31,8 @@ void HashQueue::StartNext() {
       finished.done(ClientError::kOk);
       StartNext();
     });
-    pool_.Post([&loop = loop_, &work = job->work, back = std::move(back)]() mutable {
+    WorkerPool& pool = waiting_ == 0 ? usual_pool_ : crowd_pool_;
+    pool.Post([&loop = loop_, &work = job->work, back = std::move(back)]() mutable {
       work();
       loop.Post(std::move(back));
     });

@@ -1,5 +1,6 @@
-// Runs password hashes on threads of low priority, and bounds the number that wait. Networks take turns, so
-// a crowd in one network delays another network's login by one hash.
+// Runs password hashes on their own threads, and bounds the number that wait. Networks take turns, so a crowd
+// in one network delays another network's login by one hash. While hashes queue, they run at low priority. A
+// single login does not, because any busy program on the machine would delay it for seconds.
 //
 // Thread safety: the core loop's thread. Only Job::work runs on another thread.
 // Lifetime:      the destructor waits for the running hashes, and calls no callback.
@@ -51,7 +52,10 @@ class HashQueue {
   size_t waiting_ = 0;
   std::list<Job> running_;
   Lifetime lifetime_;
-  WorkerPool pool_;  // Its work points into running_, so it must end first.
+  // There are two pools, because a thread may not raise its priority again. Their work points into running_,
+  // so they must end first.
+  WorkerPool usual_pool_;
+  WorkerPool crowd_pool_;
 };
 
 }  // namespace cairn::server

@@ -1,7 +1,9 @@
 """Each limit on logins, users and roles is reached on a member whose memory is capped."""
 
+import collections
 import contextlib
 import os
+import pathlib
 import resource
 import time
 
@@ -185,3 +187,23 @@ def test_users_roles_and_the_rights_of_a_role_are_limited(cluster):
     while pages[-1].more:
         pages.append(access.ListRoles(after=pages[-1].roles[-1].name))
     assert len(pages) > 1 and len({role.name for page in pages for role in page.roles}) == 10_000
+
+
+def test_only_hashes_that_queue_run_at_low_priority(server):
+    def ticks_by_niceness():
+        ticks = collections.Counter()
+        for path in pathlib.Path(f"/proc/{cluster.members[0].pid}/task").glob("*/stat"):
+            fields = path.read_text().rpartition(")")[2].split()
+            ticks[int(fields[16]) - os.nice(0)] += int(fields[11])
+        return ticks
+
+    with secured(server, flags=["--bcrypt-cost=11"]) as cluster:
+        names = [f"user{number}" for number in range(7)]
+        for name in names:
+            add_user(cluster.root, name)
+        cluster.caller().log_in(names.pop())
+        assert ticks_by_niceness()[10] == 0
+        log_in = cluster.caller().Auth.Authenticate
+        for login in [log_in.future(name=name, password=password_of(name)) for name in names]:
+            login.result()
+        assert ticks_by_niceness()[10] > 0
