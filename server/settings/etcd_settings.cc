@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "common/absl_view.h"
 
@@ -192,7 +193,7 @@ std::optional<std::string> WhyRefused(const EtcdSetting& setting, std::string_vi
       text = on ? "true" : "false";
       break;
     case kNumber:
-      if (!absl::SimpleAtoi(text, &number)) return "the value is not a whole number";
+      if (!absl::SimpleAtoi(absl::StripPrefix(text, "-"), &number)) return "the value is not a whole number";
       break;
     case kDuration:
       if (!absl::ParseDuration(text, &duration))

@@ -27,6 +27,7 @@ constexpr int64_t kMaxElectionTimeoutMs = 50'000;  // etcd's
 constexpr int64_t kMinHeartbeatsPerElection = 5;
 constexpr int64_t kMaxRequestBytes = 10 << 20;  // etcd advises against more; a peer frame must hold several
 constexpr int64_t kMaxTxnOps = 100'000;
+constexpr int64_t kMostLearners = 8;
 constexpr int64_t kMaxRetentionHours = 100 * 365 * 24;
 constexpr size_t kMaxNameBytes = 255;
 
@@ -239,30 +240,15 @@ void ReadLimits(Converter* in, Options* options) {
   }
   options->heartbeat_interval = absl::Milliseconds(heartbeat_ms);
   options->election_timeout = absl::Milliseconds(election_ms);
-  options->max_txn_ops = static_cast<int>(in->Integer("max-txn-ops", 1, kMaxTxnOps));
-  if (in->Integer("max-request-bytes", 1, std::numeric_limits<int64_t>::max()) > kMaxRequestBytes) {
-    in->Fail("max-request-bytes",
-             absl::StrCat("a request must fit into one message between members: use a value from 1 to ",
-                          kMaxRequestBytes));
-  }
-  options->max_request_bytes = static_cast<uint32_t>(in->Integer("max-request-bytes", 1, kMaxRequestBytes));
-  options->watch_progress_notify_interval =
-      in->Duration("watch-progress-notify-interval", absl::Milliseconds(100), absl::Hours(24 * 365));
+  options->max_txn_ops = static_cast<int>(in->Limit("max-txn-ops", 1, kMaxTxnOps));
+  options->max_request_bytes = static_cast<uint32_t>(in->Limit("max-request-bytes", 1, kMaxRequestBytes));
+  options->max_learners = static_cast<uint32_t>(in->Limit("max-learners", 1, kMostLearners));
+  options->watch_progress_notify_interval = in->TimeLimit(
+      "watch-progress-notify-interval", absl::Milliseconds(100), absl::Hours(24 * 365), absl::Minutes(10));
   constexpr std::string_view kFinish = "finish-upgrades-after";
   options->finish_upgrades_after = in->Text(kFinish) == "never"
                                        ? absl::InfiniteDuration()
                                        : in->Duration(kFinish, absl::ZeroDuration(), absl::Hours(24 * 365));
-}
-
-// etcd takes any number, so a start line with a larger one must still work.
-void ReadMaxLearners(Converter* in, StartRequest* request) {
-  constexpr int64_t kMostLearners = 8;
-  const int64_t wanted = in->Integer("max-learners", 0, std::numeric_limits<int64_t>::max());
-  const int64_t taken = std::clamp<int64_t>(wanted, 1, kMostLearners);
-  request->options.max_learners = static_cast<uint32_t>(taken);
-  if (taken == wanted || !in->status().ok()) return;
-  request->notes.push_back({LogLevel::kWarn, absl::StrCat("the limit on learners is ", taken),
-                            "--max-learners", absl::StrCat("use a number from 1 to ", kMostLearners)});
 }
 
 void ReadCeilings(Converter* in, Options* options) {
@@ -287,9 +273,7 @@ void ReadConnections(Converter* in, Options* options) {
   options->max_concurrent_streams =
       static_cast<uint32_t>(in->Integer("max-concurrent-streams", 0, std::numeric_limits<uint32_t>::max()));
   const auto zero_or_from = [in](std::string_view name, absl::Duration least) {
-    absl::Duration value;
-    const bool is_zero = absl::ParseDuration(in->Text(name), &value) && value == absl::ZeroDuration();
-    return is_zero ? value : in->Duration(name, least, absl::Hours(24 * 365));
+    return in->TimeLimit(name, least, absl::Hours(24 * 365), absl::ZeroDuration());
   };
   options->grpc_keepalive_min_time = zero_or_from("grpc-keepalive-min-time", absl::Milliseconds(1));
   options->grpc_keepalive_interval = zero_or_from("grpc-keepalive-interval", absl::Milliseconds(100));
@@ -311,20 +295,18 @@ void ReadLogging(Converter* in, Options* options) {
   if (!options->log_to_stdout && output != "stderr" && output != "default" && !output.empty()) {
     in->Fail("log-outputs", "cairnd writes its log to one stream and to no file: use stderr or stdout");
   }
-  options->slow_request_threshold =
-      in->Duration("warning-unary-request-duration", absl::ZeroDuration(), absl::Hours(24));
-  if (options->slow_request_threshold == absl::ZeroDuration()) {
-    options->slow_request_threshold = absl::Milliseconds(300);  // As in etcd, 0 means the default.
-  }
+  // As in etcd, 0 means the default.
+  options->slow_request_threshold = in->TimeLimit("warning-unary-request-duration", absl::Nanoseconds(1),
+                                                  absl::Hours(24), absl::Milliseconds(300));
 }
 
 constexpr std::string_view kRetention = "auto-compaction-retention";
 constexpr std::string_view kSoftRetention = "auto-compaction-soft-retention";
 
 // In etcd's forms: a number of hours or a duration (periodic), a number of revisions; 0 = off.
-void ReadSpace(Converter* in, Options* options) {
+void ReadSpace(Converter* in, Options* options, std::vector<StartNote>* notes) {
   options->snapshot_count =
-      static_cast<uint64_t>(in->Integer("snapshot-count", 10, std::numeric_limits<int64_t>::max()));
+      static_cast<uint64_t>(in->Limit("snapshot-count", 10, std::numeric_limits<int64_t>::max()));
   options->quota_backend_bytes = in->Integer("quota-backend-bytes", std::numeric_limits<int64_t>::min(),
                                              std::numeric_limits<int64_t>::max());
   options->memory_limit_bytes = in->Integer("memory-limit-bytes", -1, std::numeric_limits<int64_t>::max());
@@ -337,15 +319,23 @@ void ReadSpace(Converter* in, Options* options) {
   const std::string_view setting = is_soft ? kSoftRetention : kRetention;
   const std::string text = in->Text(setting);
   int64_t number = 0;
+  absl::Duration duration;
   const bool is_number = absl::SimpleAtoi(text, &number);
   if (is_number && number == 0) {
     compaction.mode = Mode::kOff;
+  } else if (compaction.mode == Mode::kRevision && !is_soft && absl::ParseDuration(text, &duration)) {
+    // etcd takes the nanoseconds for the number of revisions, and so never compacts.
+    compaction.mode = Mode::kOff;
+    notes->push_back({LogLevel::kWarn, "history is never compacted", "--auto-compaction-retention",
+                      "the mode revision needs a number: give one, or use the mode periodic"});
   } else if (compaction.mode == Mode::kRevision) {
     compaction.revisions = in->Integer(setting, 1, std::numeric_limits<int64_t>::max());
   } else if (is_number) {
-    compaction.period = absl::Hours(in->Integer(setting, 1, kMaxRetentionHours));
+    compaction.period = absl::Hours(in->Limit(setting, 1, kMaxRetentionHours));
   } else {
-    compaction.period = in->Duration(setting, absl::Seconds(1), absl::Hours(kMaxRetentionHours));
+    compaction.period =
+        in->TimeLimit(setting, absl::Seconds(1), absl::Hours(kMaxRetentionHours), absl::ZeroDuration());
+    if (compaction.period == absl::ZeroDuration()) compaction.mode = Mode::kOff;
   }
   // Without any retention, history stays until room is short. An explicit 0 keeps it, as in etcd.
   compaction.is_soft = is_soft ? compaction.mode != Mode::kOff : !in->IsSet(kRetention);
@@ -419,10 +409,9 @@ void ReadOptions(Converter* in, StartRequest* request) {
   ReadDatacenter(in, &options);
   ReadHealth(in, &options);
   ReadLimits(in, &options);
-  ReadMaxLearners(in, request);
   ReadCeilings(in, &options);
   ReadConnections(in, &options);
-  ReadSpace(in, &options);
+  ReadSpace(in, &options, &request->notes);
   WarnOfTinyLimits(request);
   DefaultCompactionByPorts(*in, request);
   ReadLogging(in, &options);
@@ -447,6 +436,7 @@ absl::StatusOr<StartRequest> ParseOptions(const OptionSources& sources) {
     ReadOptions(&in, &request);
     for (const Setting& setting : sources.protocol_settings)
       ReadProtocolSetting(&in, setting, &request.options.of_protocols);
+    request.notes.insert(request.notes.end(), in.changed_limits().begin(), in.changed_limits().end());
     if (in.status().ok()) return request;
     if (!in.lenient_error().has_value()) return in.status();
     ignored.push_back(*in.lenient_error());

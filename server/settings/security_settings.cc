@@ -60,7 +60,7 @@ void UseSelfSigned(Converter* in, const Options& options, bool is_peer, const Na
   const std::string folder = absl::StrCat(options.data_dir, "/fixtures/", is_peer ? "peer" : "client");
   tls->cert_file = folder + "/cert.pem";
   tls->key_file = folder + "/key.pem";
-  tls->self_signed_validity = in->Integer("self-signed-cert-validity", 1, 100) * kYear;
+  tls->self_signed_validity = in->Limit("self-signed-cert-validity", 1, 100) * kYear;
   std::set<std::string> hosts = {"localhost"};
   for (const Url& url : is_peer ? options.initial_advertise_peer_urls : options.advertise_client_urls)
     hosts.insert(url.host);
@@ -146,7 +146,7 @@ void CheckReachable(Converter* in, Options* options, bool is_peer, const NamedUr
 void ReadLogins(Converter* in, StartRequest* request) {
   SecurityOptions& security = request->options.security;
   ReadTokenSettings(in, request);
-  const int64_t cost = in->Integer("bcrypt-cost", 0, std::numeric_limits<int64_t>::max());
+  const int64_t cost = in->Limit("bcrypt-cost", 0, std::numeric_limits<int64_t>::max());
   const bool is_valid = cost >= kMinBcryptCost && cost <= kMaxBcryptCost;
   security.bcrypt_cost = is_valid ? static_cast<int>(cost) : kDefaultBcryptCost;
   if (!is_valid)

@@ -4,6 +4,7 @@
 #ifndef CAIRN_SERVER_SETTINGS_SETTING_CONVERTER_H_
 #define CAIRN_SERVER_SETTINGS_SETTING_CONVERTER_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
@@ -33,6 +34,7 @@ class Converter {
   const absl::Status& status() const { return status_; }
   // The warning, if the first error is in a value that must not stop the start.
   const std::optional<StartNote>& lenient_error() const { return lenient_error_; }
+  const std::vector<StartNote>& changed_limits() const { return changed_limits_; }
 
   const std::vector<Setting>& settings() const { return raw_.known; }
   bool IsSet(std::string_view name) const { return raw_.values.contains(name); }
@@ -55,6 +57,32 @@ class Converter {
                               unit == "BYTES" ? ": write a size like 4096, 4MiB or 8GiB" : ""));
     }
     return value;
+  }
+
+  // For a limit of which etcd accepts any value. A value outside the range takes the nearest one within it,
+  // and 0 takes the default. Both give a warning.
+  int64_t Limit(std::string_view name, int64_t min, int64_t max) {
+    uint64_t wanted = 0;
+    if (!absl::SimpleAtoi(Text(name), &wanted)) return Integer(name, min, max);
+    uint64_t taken = wanted;
+    if (wanted == 0 && min > 0) (void)absl::SimpleAtoi(std::string(raw_.Find(name)->default_value), &taken);
+    taken = std::clamp<uint64_t>(taken, min, max);
+    if (taken != wanted) NoteLimit(name, absl::StrCat(taken), absl::StrCat(min, " to ", max));
+    return static_cast<int64_t>(taken);
+  }
+
+  // The same for a duration. If it is 0 or less, the result is `for_zero`, without a warning.
+  absl::Duration TimeLimit(std::string_view name, absl::Duration min, absl::Duration max,
+                           absl::Duration for_zero) {
+    absl::Duration wanted;
+    if (!absl::ParseDuration(Text(name), &wanted)) return Duration(name, min, max);
+    if (wanted <= absl::ZeroDuration()) return for_zero;
+    const absl::Duration taken = std::clamp(wanted, min, max);
+    if (taken != wanted) {
+      NoteLimit(name, absl::FormatDuration(taken),
+                absl::StrCat(absl::FormatDuration(min), " to ", absl::FormatDuration(max)));
+    }
+    return taken;
   }
 
   bool Boolean(std::string_view name) {
@@ -107,7 +135,13 @@ class Converter {
   }
 
  private:
+  void NoteLimit(std::string_view name, const std::string& taken, const std::string& range) {
+    changed_limits_.push_back({LogLevel::kWarn, "a limit is outside cairn's range, so it is " + taken,
+                               "--" + std::string(name), "use a value from " + range});
+  }
+
   const RawSettings& raw_;
+  std::vector<StartNote> changed_limits_;
   absl::Status status_;
   std::optional<StartNote> lenient_error_;
 };

@@ -46,7 +46,7 @@ void ReadJwtOptions(Converter* in, const std::vector<std::string>& parts, StartR
 }  // namespace
 
 void ReadTokenSettings(Converter* in, StartRequest* request) {
-  const int64_t ttl_s = in->Integer("auth-token-ttl", 0, std::numeric_limits<int64_t>::max());
+  const int64_t ttl_s = in->Limit("auth-token-ttl", 0, std::numeric_limits<int64_t>::max());
   request->options.security.token_ttl =
       ttl_s == 0 ? kDefaultTokenTtl : std::min(absl::Seconds(ttl_s), kMaxTokenTtl);
   const std::vector<std::string> parts = absl::StrSplit(in->Text("auth-token"), ',');

@@ -11,6 +11,7 @@ import grpc
 import pytest
 from harness import Cluster, wait_until
 from harness.cluster import free_port
+from harness.namespaces import available
 
 PATIENCE = 30
 # The 113 flags of etcd 3.7.
@@ -75,6 +76,29 @@ def test_the_flags_of_kubeadm_start_a_member_whose_probes_succeed(server):
         line = "a setting of etcd changes nothing setting=--feature-gates reason="
         wait_until(lambda: cluster.members[0].log().count(line) == 1, PATIENCE, "one line about the gate")
         assert cluster.members[0].terminate() == 0
+
+
+def test_larger_limits_take_cairns_largest_with_a_warning(server):
+    flags = ["--max-request-bytes=33554432", "--max-txn-ops=1000000"]
+    with Cluster(server, members=1, flags=flags) as cluster, cluster.connect(0) as client:
+        cluster.members[0].await_log("(?i)warn.*so it is 10485760 setting=--max-request-bytes")
+        cluster.members[0].await_log("(?i)warn.*so it is 100000 setting=--max-txn-ops")
+        client.KV.Put(cluster.api.PutRequest(key=b"a", value=bytes(9 << 20)), timeout=PATIENCE)
+    with Cluster(server, members=1, flags=["--max-request-bytes=10MiB", "--max-txn-ops=100000"]) as cluster:
+        cluster.members[0].await_log("ready to serve")
+        assert "outside cairn's range" not in cluster.members[0].log()
+
+
+@pytest.mark.skipif(available() is not None, reason=str(available()))
+def test_the_backlog_follows_somaxconn(server):
+    with Cluster(server, members=1, start=False) as cluster:
+        member = cluster.members[0]
+        set_up = 'ip link set lo up && echo 20000 >/proc/sys/net/core/somaxconn && exec "$@"'
+        member.command[:0] = ["unshare", "--net", "sh", "-c", set_up, "sh"]
+        member.start()
+        member.await_log("ready to serve")
+        sockets = subprocess.check_output(["nsenter", f"--target={member.pid}", "--net", "ss", "-Hltn"], text=True)
+        assert [line.split()[2] for line in sockets.splitlines()] == ["20000", "20000"]
 
 
 def test_tls_settings_without_an_https_url_are_a_warning(server):

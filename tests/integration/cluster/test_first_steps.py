@@ -21,7 +21,7 @@ def test_sizes_and_days_have_the_units_of_the_command_line(server):
     assert "or 8GiB" in check("--quota-backend-bytes=8G", code=2)
     assert "only 8 bytes" in check("--quota-backend-bytes=8")
     assert "milliseconds" in check("--election-timeout=1s", code=2)
-    assert "--max-request-bytes" in check("--max-request-bytes=1GiB", code=2)
+    assert "so it is 10485760 setting=--max-request-bytes" in check("--max-request-bytes=1GiB")
     assert "168h" in check("--max-expiry-delay=7d", code=2)
 
 

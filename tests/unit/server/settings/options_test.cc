@@ -41,6 +41,31 @@ TEST(OptionsTest, StartsOneMemberOnLoopbackWithoutAnySetting) {
   EXPECT_FALSE(options.ListensBeyondLoopback());
 }
 
+TEST(OptionsTest, ALimitThatEtcdAcceptsTakesTheNearestValue) {
+  const Options large = World{{"--max-request-bytes=33554432", "--max-txn-ops=18446744073709551615",
+                               "--watch-progress-notify-interval=100000h"}}
+                            .MustParse();
+  EXPECT_EQ(large.max_request_bytes, 10U << 20);
+  EXPECT_EQ(large.max_txn_ops, 100'000);
+  EXPECT_EQ(large.watch_progress_notify_interval, absl::Hours(24 * 365));
+  const Options small = World{{"--snapshot-count=1", "--watch-progress-notify-interval=1ms",
+                               "--grpc-keepalive-interval=1ms", "--auto-compaction-retention=1ms"}}
+                            .MustParse();
+  EXPECT_EQ(small.snapshot_count, 10U);
+  EXPECT_EQ(small.watch_progress_notify_interval, absl::Milliseconds(100));
+  EXPECT_EQ(small.grpc_keepalive_interval, absl::Milliseconds(100));
+  EXPECT_EQ(small.auto_compaction.period, absl::Seconds(1));
+  const Options mixed =
+      World{{"--auto-compaction-mode=revision", "--auto-compaction-retention=1h", "--backend-batch-limit=-1"}}
+          .MustParse();
+  EXPECT_EQ(mixed.auto_compaction.mode, AutoCompaction::Mode::kOff);
+  const Options zero =
+      World{{"--max-txn-ops=0", "--snapshot-count=0", "--watch-progress-notify-interval=0"}}.MustParse();
+  EXPECT_EQ(zero.max_txn_ops, 128);
+  EXPECT_EQ(zero.snapshot_count, 65'536U);
+  EXPECT_EQ(zero.watch_progress_notify_interval, absl::Minutes(10));
+}
+
 TEST(OptionsTest, ARetentionWinsOverTheSoftOne) {
   const std::string soft = "--auto-compaction-soft-retention=30m";
   const AutoCompaction alone = World{{soft}}.MustParse().auto_compaction;
@@ -203,9 +228,8 @@ TEST(OptionsTest, RefusesValuesThatMakeNoSenseAndSaysWhy) {
       {{"--heartbeat-interval=abc"}, "\"abc\""},
       {{"--election-timeout=499"}, "499 ms is less than 5 times"},
       {{"--election-timeout=50001"}, "50001"},
-      {{"--max-txn-ops=0"}, "from 1 to"},
+      {{"--max-txn-ops=many"}, "from 1 to"},
       {{"--max-request-bytes=-1"}, "from 1 to"},
-      {{"--max-request-bytes=99999999"}, "from 1 to"},
       {{"--watch-progress-notify-interval=10"}, "like 30s"},
       {{"--log-level=loud"}, "debug, info, warn, error"},
       {{"--log-format=xml"}, "text, json"},
