@@ -54,11 +54,20 @@ void Change(UnaryCall call, MemberChange change, Response response = Response())
       });
 }
 
+void ListWhenPublished(UnaryCall call) {
+  Kernel& kernel = call.door().kernel();
+  const Caller caller = call.caller();
+  AwaitPublication(kernel, caller, [call = std::move(call)](ClientError error) mutable {
+    error == ClientError::kOk ? AnswerMembers<MemberListResponse>(call) : call.Fail(error);
+  });
+}
+
 void MemberList(DoorContext& door, UnaryCall call, MemberListRequest& request) {
-  if (!request.linearizable()) return AnswerMembers<MemberListResponse>(call);
+  // `cairn` never replaces its endpoints, and must show operators a cluster that cannot begin.
+  if (!request.linearizable() && call.may_be_from_cairn()) return AnswerMembers<MemberListResponse>(call);
+  if (!request.linearizable()) return ListWhenPublished(std::move(call));
   door.kernel().LinearizableBarrier(call.caller(), [call = std::move(call)](ClientError error) mutable {
-    if (error != ClientError::kOk) return call.Fail(error);
-    AnswerMembers<MemberListResponse>(call);
+    error == ClientError::kOk ? ListWhenPublished(std::move(call)) : call.Fail(error);
   });
 }
 
@@ -108,8 +117,10 @@ void MemberPromote(DoorContext&, UnaryCall call, MemberPromoteRequest& request) 
 }  // namespace
 
 void RegisterClusterService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<MemberListRequest>(server, "/etcdserverpb.Cluster/MemberList",
-                                    {Rule::kLogin, kNeverLimited | kDescribesMember}, MemberList);
+  constexpr std::string_view kListPath = "/etcdserverpb.Cluster/MemberList";
+  door->AddUnary<MemberListRequest>(server, kListPath, {Rule::kLogin, kNeverLimited | kDescribesMember},
+                                    MemberList);
+  server.ShowUserAgent(kListPath);
   door->AddUnary<MemberAddRequest>(server, "/etcdserverpb.Cluster/MemberAdd", Rule::kClusterOperate,
                                    MemberAdd);
   door->AddUnary<MemberRemoveRequest>(server, "/etcdserverpb.Cluster/MemberRemove", Rule::kClusterOperate,

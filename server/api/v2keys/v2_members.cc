@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "server/api/v2keys/v2_answer.h"
 #include "server/api/v2keys/v2_door.h"
+#include "server/core/kernel/member_requests.h"
 
 namespace cairn::server {
 namespace {
@@ -86,9 +87,18 @@ void V2Door::AddMembers(HttpRouter& router) {
     router.Add("GET", path, Rule::kLogin,
                [this, answer](const HttpRequest&, HttpReply reply) { reply((this->*answer)()); });
   };
-  add("/v2/members", &V2Door::Members);
+  const auto add_list = [this, &router](const char* path, HttpResponse (V2Door::*answer)() const) {
+    router.Add("GET", path, Rule::kLogin, [this, answer](const HttpRequest&, HttpReply reply) {
+      const Caller caller = reply.caller();
+      AwaitPublication(kernel_, caller, [this, answer, reply = std::move(reply)](ClientError error) mutable {
+        reply(error == ClientError::kOk ? (this->*answer)()
+                                        : Answer(kernel_, 503, {{"message", InfoOf(error).text}}));
+      });
+    });
+  };
+  add_list("/v2/members", &V2Door::Members);
+  add_list("/v2/machines", &V2Door::Machines);
   add("/v2/members/leader", &V2Door::Leader);
-  add("/v2/machines", &V2Door::Machines);
   add("/v2/stats/self", &V2Door::StatsOfSelf);
   add("/v2/stats/leader", &V2Door::StatsOfLeader);
   add("/v2/stats/store", &V2Door::StatsOfStore);

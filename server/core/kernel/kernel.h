@@ -128,6 +128,8 @@ class Kernel {
   // True until a new or rebuilt member has caught up once. Its rights may be far too old, so the gate admits
   // only calls about the member itself. False during a quarantine, in which calls fail with kCorrupt.
   virtual bool IsNew() const = 0;
+  // True if Members() has the name and the client URLs with which this member was started.
+  virtual bool IsPublished() const = 0;
   // True if even a stale read must not be answered: the member is new, or has not caught up with a known
   // leader since the start.
   virtual bool IsCatchingUp() const = 0;

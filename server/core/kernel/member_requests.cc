@@ -31,6 +31,15 @@ raft::NodeId PickMemberId(const Kernel& kernel, Random& random) {
   }
 }
 
+void AwaitPublication(Kernel& kernel, const Caller& caller, Kernel::ErrorDone done) {
+  if (kernel.IsPublished()) return done(ClientError::kOk);
+  // This barrier waits for the first leader, and then for the publication.
+  kernel.ConfirmAge(caller, [&kernel, done = std::move(done)](ClientError error) mutable {
+    if (kernel.IsPublished()) return done(ClientError::kOk);
+    done(error == ClientError::kOk ? ClientError::kTimeoutWaitApplied : error);
+  });
+}
+
 std::optional<MemberInfo> FindMember(const Kernel& kernel, raft::NodeId id) {
   for (MemberInfo& member : kernel.Members()) {
     if (member.id == id) return std::move(member);

@@ -23,6 +23,10 @@ std::optional<std::vector<std::string>> CheckedPeerUrls(const RepeatedString& gi
 // An id that no member has. (Ids of removed members are refused by the store.)
 raft::NodeId PickMemberId(const Kernel& kernel, Random& random);
 
+// Calls `done` with kOk once Kernel::IsPublished(), or with an error on which clients try again. A client
+// that replaces its endpoints by a list without URLs could never call again.
+void AwaitPublication(Kernel& kernel, const Caller& caller, Kernel::ErrorDone done);
+
 // As Members() shows it now; nullopt when it is not there.
 std::optional<MemberInfo> FindMember(const Kernel& kernel, raft::NodeId id);
 

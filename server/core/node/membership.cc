@@ -158,6 +158,9 @@ void Membership::Reload() {
   role_ = own != members_.end()            ? RoleOf(*own)
           : told != options_.members.end() ? told->role
                                            : MemberRole::kVoter;
+  is_listed_ = own != members_.end() && !own->removed();
+  published_ = is_listed_ && own->name() == options_.name &&
+               std::ranges::equal(own->client_urls(), options_.client_urls);
   commands_.SetLearner(role_ == MemberRole::kLearner);
   peers_.OnMembersChanged(members_);
   changes_.OnTable(members_);
@@ -227,12 +230,13 @@ std::vector<MemberInfo> Membership::Members() const {
 }
 
 void Membership::Publish() {
-  if (published_ || publishing_ || !raft_.leader()) return;
   // A joining member appears in the table once it has applied its own addition.
-  const auto own = std::ranges::find(members_, self().value(), &internal::MemberRecord::member_id);
-  if (own == members_.end() || own->removed()) return;
-  published_ = own->name() == options_.name && std::ranges::equal(own->client_urls(), options_.client_urls);
-  if (published_) return observer_.OnPublished();
+  if (publishing_ || !is_listed_ || !raft_.leader()) return;
+  if (published_) {
+    if (!std::exchange(publication_reported_, true)) observer_.OnPublished();
+    return;
+  }
+  if (!publication_due_.has_value()) publication_due_ = loop_.Now() + 2 * options_.election_timeout;
   internal::Command command;
   internal::MemberAttributes* attributes = command.mutable_member_attributes();
   attributes->set_member_id(self().value());
@@ -241,7 +245,8 @@ void Membership::Publish() {
   publishing_ = true;
   commands_.Propose(std::move(command), context_.WhileRunning([this](const storage::Result& result) {
     publishing_ = false;
-    if (result.error == ClientError::kOk) Publish();  // After an error, the next tick tries again.
+    if (result.error == ClientError::kOk && published_)
+      Publish();  // After an error, the next tick tries again.
   }));
 }
 

@@ -33,6 +33,8 @@ class Membership final : public Upgrades, NodePart {
   void OnRemoved(raft::NodeId by);
   // Reads the member table from the store again.
   void Reload();
+  // Writes this member's name and client URLs into the table, unless it has them.
+  void Publish();
   // Tells the network who the peers are.
   void SetPeers();
   // Proposes the next change of the configuration or of the level, if this member leads and a change is due.
@@ -47,6 +49,12 @@ class Membership final : public Upgrades, NodePart {
   MemberChanges& changes() { return changes_; }
 
   std::vector<MemberInfo> Members() const;
+  bool is_published() const { return published_; }
+  // True while linearizable reads should wait for Publish(). That wait is bounded, because a cluster that
+  // takes no writes must still serve reads.
+  bool AwaitsPublication() const {
+    return !published_ && publication_due_.has_value() && loop_.Now() < *publication_due_;
+  }
   MemberRole role() const { return role_; }
   UpgradeStatus GetUpgrade() const override { return upgrades_.Describe(UpgradeView()); }
   void FinishUpgrade() override;
@@ -55,7 +63,6 @@ class Membership final : public Upgrades, NodePart {
   bool HasConfiguration() const { return !raft_.configuration().voters.empty(); }
   void TryToFound();
   void TellFounding();
-  void Publish();
   bool HasLeft(raft::NodeId member) const;
   void RecordStarts();
   void Record(raft::NodeId member, bool promise);
@@ -75,7 +82,10 @@ class Membership final : public Upgrades, NodePart {
   storage::Level reported_level_ = store().level();
   MemberRole role_ = MemberRole::kVoter;
   bool publishing_ = false;
-  bool published_ = false;
+  bool is_listed_ = false;  // The table has this member.
+  bool published_ = false;  // It also has the member's present name and client URLs.
+  bool publication_reported_ = false;
+  std::optional<absl::Duration> publication_due_;  // set by the first attempt
   bool left_ = false;  // The removal of this member is applied.
   bool left_reported_ = false;
   std::deque<raft::LogIndex> last_indexes_ = {log_.LastIndex()};  // at each tick of the last election timeout

@@ -276,6 +276,7 @@ void Node::OnLeadershipChanged() {
   links_.Ask();
   if (raft_.leader()) ResendToLeader();
   leadership_.NoteLeader();
+  membership_.Publish();
   context_.ScheduleDrive();
 }
 
@@ -283,7 +284,10 @@ void Node::OnApplied(storage::Outcome outcome) {
   raft_.Applied(store().applied_index());
   reads_.Retry();
   const bool members_changed = outcome.members_changed || outcome.configuration_changed;
-  if (members_changed) membership_.Reload();
+  if (members_changed) {
+    membership_.Reload();
+    membership_.Publish();
+  }
   integrity_.hashes().Record(outcome.hashes, outcome.every_hash);
   feed_.OnApplied(applier_.committed_at());
   if (outcome.auth_changed) OnRightsChanged(outcome.rights_narrowed);

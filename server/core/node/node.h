@@ -74,6 +74,7 @@ class Node final : public MemberKernel, public NetEvents {
     reads_.ConfirmAge(caller, std::move(done));
   }
   bool IsNew() const override { return reads_.IsNew(); }
+  bool IsPublished() const override { return membership_.is_published(); }
   bool IsCatchingUp() const override;
   bool IsLeftBehind() const override;
   const storage::StoreStatus& store_status() const override { return context_.keeper.store(); }

@@ -131,6 +131,7 @@ void Reads::Tick(absl::Duration now) {
   Retry();
   // A round between distant members takes several heartbeats, so it counts as lost only after this long.
   barriers_.GiveUpRoundBegunBefore(now - options_.election_timeout);
+  if (is_held_for_publication_) OnApplied();
   barriers_.Expire(now);
   if (age_.WantsRound(now) && barriers_.idle() && raft_.leader())
     ConfirmAge(MemberKernel::own(), [](ClientError) {});
@@ -188,7 +189,9 @@ void Reads::OnApplied() {
     store().Flush();  // Until then, a restart must catch up again.
     observer_.OnCaughtUp();
   }
-  if (context_.has_index) barriers_.Applied(applied);
+  // As in etcd, a member that has passed a health check has told the cluster where it serves clients.
+  is_held_for_publication_ = membership_.AwaitsPublication();
+  if (context_.has_index && !is_held_for_publication_) barriers_.Applied(applied);
 }
 
 void Reads::OnQuarantined() {

@@ -77,6 +77,7 @@ class Reads : NodePart {
   // A new member serves no data, so its metric only shows for how long it has been catching up.
   DataAge age_{loop_.Now(), needs_catch_up_ ? absl::ZeroDuration() : options_.age_at_start};
   bool round_refused_ = false;
+  bool is_held_for_publication_ = false;
 };
 
 }  // namespace cairn::server

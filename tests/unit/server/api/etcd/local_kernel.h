@@ -227,6 +227,7 @@ class LocalKernel final : public MemberKernel {
     LinearizableBarrier(caller, std::move(done));
   }
   bool IsNew() const override { return false; }
+  bool IsPublished() const override { return true; }
   bool IsCatchingUp() const override { return catching_up_; }
   bool IsLeftBehind() const override { return false; }
   const storage::StoreStatus& store_status() const override { return harness_.store(); }

@@ -27,6 +27,20 @@ TEST_F(ReadsTest, OnlyALinearizableReadWaitsForAQuorum) {
   EXPECT_EQ(*linearizable, ClientError::kOk);
 }
 
+TEST_F(ReadsTest, ALinearizableReadWaitsForThePublicationButNotForEver) {
+  Lead();
+  disk_stalls_ = true;
+  membership_.Publish();
+  const auto read = Read(/*serializable=*/false);
+  EXPECT_FALSE(read->has_value());
+  EXPECT_EQ(*Read(/*serializable=*/true), ClientError::kOk);
+  loop_.Advance(2 * context_.options.election_timeout);
+  reads_.Tick(loop_.Now());
+  Settle();
+  EXPECT_FALSE(membership_.is_published());
+  EXPECT_EQ(*read, ClientError::kOk);
+}
+
 TEST_F(ReadsTest, AnAbandonedRoundIsRepeatedAtTheNextTick) {
   Follow(kTwo);
   Read(/*serializable=*/false);
