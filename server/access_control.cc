@@ -50,7 +50,8 @@ AccessControl::AccessControl(const Options& options, const Dependencies& depende
       audit_lists_(kernel_, dependencies.queries, audit_),
       catch_ups_(kernel_),
       hashes_(kernel_.loop(), std::thread::hardware_concurrency() >= 8 ? 2 : 1),
-      logins_(kernel_, catch_ups_, hashes_, {options.security.token_ttl, options.security.bcrypt_cost}),
+      logins_(kernel_, catch_ups_, hashes_, dependencies.holds,
+              {options.security.token_ttl, options.security.bcrypt_cost}),
       issuer_keys_(kernel_, log_, dependencies.fetch, dependencies.client_secrets),
       sign_ons_(dependencies.fetch, dependencies.client_secrets),
       jwts_(kernel_, catch_ups_, hashes_, issuer_keys_),
@@ -63,7 +64,7 @@ AccessControl::AccessControl(const Options& options, const Dependencies& depende
                  recheck();
                  kernel_.watches().RecheckRights();
                }),
-      root_reset_(kernel_, options.data_dir, log_) {
+      root_reset_(kernel_, options.opened_dir.path(), log_) {
   kernel_.rights().SetOnNarrowed([this, recheck = dependencies.recheck_calls] {
     usage_.UpdateLimits();
     recheck();

@@ -34,6 +34,7 @@ class AccessControl {
     std::function<void()> recheck_calls;  // ends the calls that the gate no longer allows
     FetchDocument fetch;
     ClientSecrets client_secrets;
+    WriteHolds& holds;
   };
 
   AccessControl(const Options& options, const Dependencies& dependencies);

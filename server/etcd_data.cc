@@ -29,6 +29,7 @@ std::string StepsToRestoreEtcd(const Options& options, const std::string& direct
 }  // namespace
 
 absl::Status CheckForEtcdData(const Options& options) {
+  if (options.opened_dir.valid()) return absl::OkStatus();  // An earlier life of this process has checked.
   if (storage::HoldsEtcdData(options.data_dir)) {
     return absl::FailedPreconditionError(
         absl::StrCat(options.data_dir, " holds the data of an etcd member, which cairnd does not read: ",

@@ -1,7 +1,8 @@
-// Looks every second for files that another program has removed from the data directory.
+// Looks every second whether the member's next start would find its data.
 //
-// The log store replaces a write-ahead log by itself. For any other file, the member stops storing entries
-// until the file is back. It keeps running, because it may hold the last readable copy of the data.
+// The log store replaces a lost write-ahead log by itself. If any other file is lost, or the data directory's
+// path leads elsewhere, the member stops storing entries until that is undone. It keeps running, because it
+// may hold the last readable copy of the data.
 //
 // Thread safety: none; belongs to the core loop.
 #ifndef CAIRN_SERVER_FILE_WATCH_H_
@@ -14,6 +15,8 @@
 #include "common/lifetime.h"
 #include "proto/cairn/v1/admin.pb.h"
 #include "server/core/kernel/kernel.h"
+#include "server/core/kernel/write_holds.h"
+#include "server/telemetry/families.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/log_limiter.h"
 #include "storage/disk/member_storage.h"
@@ -22,23 +25,40 @@ namespace cairn::server {
 
 class FileWatch {
  public:
-  FileWatch(Kernel& kernel, storage::MemberStorage& storage, Logger& log)
-      : kernel_(kernel), storage_(storage), log_(log) {
+  FileWatch(Kernel& kernel, MemberQueries& queries, storage::MemberStorage& storage, Logger& log)
+      : kernel_(kernel), storage_(storage), log_(log), holds_(kernel, queries) {
     Look();
   }
 
   void OnWalReplaced(const std::string& path);
+  WriteHolds& holds() { return holds_; }
+  // Warns of a recent loss of a write-ahead log.
   std::optional<v1::Finding> Judge() const;
+  void AddMetrics(MetricFamilies* out) const;
+  // Blocks. True if another program has deleted or replaced a file of an open database.
+  bool HasLostFile() const;
 
  private:
+  struct Trouble {
+    std::string path;       // of a lost file, or of a displaced directory; empty if all is well
+    std::string opened_at;  // where that directory is now; empty for a lost file
+    bool is_hidden = false;  // No path leads to that directory.
+
+    bool is_displaced() const { return !opened_at.empty(); }
+    std::string Text() const;
+    std::string NextStep() const;
+  };
+
+  static Trouble FindDisplaced(const HeldDirectory& directory);
   void LookLater();
   void Look();
-  void OnLooked(const std::string& lost);
+  void OnLooked(Trouble found);
 
   Kernel& kernel_;
   storage::MemberStorage& storage_;
   Logger& log_;
-  std::string lost_;
+  Trouble trouble_;
+  WriteHolds holds_;
   std::string replaced_;
   absl::Duration replaced_at_ = -absl::InfiniteDuration();
   LogLimiter lines_;

@@ -132,10 +132,10 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
           [&kernel = member.kernel] { return kernel.store().level() >= storage::Level::kSafeDefaults; }),
       key_fetcher_(member.loop, std::bind_front(&CheckTargets::CheckVerified, &check_targets_),
                    KeyFetcherOptionsOf(options.security)),
-      access_(options,
-              {member.kernel, member.queries, member.tls, member.log,
-               [this] { return registry_.stats().services > 0; }, [this] { listeners_.Recheck(); },
-               std::bind_front(&KeyFetcher::Fetch, &key_fetcher_), ClientSecretsOf(member.secret_keys.keys)}),
+      access_(options, {member.kernel, member.queries, member.tls, member.log,
+                        [this] { return registry_.stats().services > 0; }, [this] { listeners_.Recheck(); },
+                        std::bind_front(&KeyFetcher::Fetch, &key_fetcher_),
+                        ClientSecretsOf(member.secret_keys.keys), member.holds}),
       context_{.options = options,
                .kernel = member.kernel,
                .registry = registry_,
@@ -150,6 +150,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
                .usage = access_.usage(),
                .queries = member.queries,
                .upgrades = member.upgrades,
+               .holds = member.holds,
                .syncs = member.syncs,
                .security = [this] { return access_.State(); },
                .add_metrics = [this](MetricFamilies* out) { AddMetrics(out); },
@@ -185,7 +186,10 @@ void Frontend::AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std:
     if (--*left == 0) done();
   };
   for (const std::unique_ptr<Api>& api : apis_) api->AddFindings(caller, out, one_done);
-  one_done();
+  context_.holds.CollectFindings([out, one_done](std::vector<v1::Finding> findings) {
+    for (v1::Finding& finding : findings) *out->add_findings() = std::move(finding);
+    one_done();
+  });
 }
 
 void Frontend::AddMetrics(MetricFamilies* out) const {

@@ -11,6 +11,7 @@
 
 #include "server/access_control.h"
 #include "server/api/shared/protocol.h"
+#include "server/core/kernel/write_holds.h"
 #include "server/services/access/key_fetcher.h"
 #include "server/services/config/service/config_service.h"
 #include "server/services/health/asio_prober.h"
@@ -35,6 +36,7 @@ class Frontend {
     std::function<void(MetricFamilies*)> add_metrics;  // of the member's other parts
     std::function<std::vector<std::string>()> strays;  // as TransportStats::strays
     std::function<std::optional<v1::Finding>()> judge_files;
+    WriteHolds& holds;
   };
 
   Frontend(const Options& options, const Dependencies& member);

@@ -115,7 +115,7 @@ int EndLog(std::unique_ptr<Logger>& log, int exit_code) {
 }
 
 // Runs one life of the member. It sets `start` if the member asks for another life.
-int Run(const Options& options, std::unique_ptr<Logger>& log, std::optional<SetStart>& start) {
+int Run(Options& options, std::unique_ptr<Logger>& log, std::optional<SetStart>& start) {
   const SetStart how = std::exchange(start, std::nullopt).value_or(SetStart::kUsual);
   SystemRandom random;
   AsioLoop loop;
@@ -148,15 +148,18 @@ int Run(const Options& options, std::unique_ptr<Logger>& log, std::optional<SetS
   boost::system::error_code ignored;
   signals.clear(ignored);  // nobody answers them any more: from here on one ends the process
   start = server->next_start();
+  options.opened_dir = server->opened_dir();
   if (ended.ok() && !start && server->is_taking_over()) {
     log->Error("stopped before the set has taken over the restored cluster: start again to finish", {});
     return kExitFailed;
   }
-  if (ended.ok()) return EXIT_SUCCESS;
-  if (absl::IsUnauthenticated(ended)) return kExitRemoved;
+  const int exit_code = ended.ok()                       ? EXIT_SUCCESS
+                        : absl::IsUnauthenticated(ended) ? kExitRemoved
+                                                         : kExitFailed;
+  if (exit_code != kExitFailed && (start || !server->HasLostFile())) return exit_code;
   // What broke may be the disk: nothing is flushed or closed any more, the log on disk has all that was
   // promised.
-  std::_Exit(EndLog(log, kExitFailed));
+  std::_Exit(EndLog(log, exit_code));
 }
 
 int Main(int argc, char** argv) {
@@ -201,7 +204,8 @@ int Main(int argc, char** argv) {
   }
   std::optional<SetStart> start = SetStart::kUsual;
   int exit_code = EXIT_SUCCESS;
-  while (start && exit_code == EXIT_SUCCESS) exit_code = Run(request->options, log, start);
+  Options options = request->options;
+  while (start && exit_code == EXIT_SUCCESS) exit_code = Run(options, log, start);
   return EndLog(log, exit_code);
 }
 

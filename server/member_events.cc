@@ -26,6 +26,7 @@ void Server::OnPublished() {
              {"client_urls", JoinUrls(options_.advertise_client_urls)},
              {"peer_urls", JoinUrls(options_.initial_advertise_peer_urls)}});
   TellSystemd("READY=1");
+  UpdateGrpcHealth();
 }
 
 void Server::TellSystemd(std::string_view state) {
@@ -53,6 +54,7 @@ void Server::OnStandingStill(raft::NodeId member, bool stands_still) {
     log_.Info(is_self ? "this member's disk takes writes again" : "a member keeps up again",
               {{"member", NameOf(member)}});
   } else if (is_self) {
+    if (file_watch_->holds().is_held()) return;  // FileWatch has named the cause.
     log_.Warn("this member stands still, because its disk takes no writes: check the disk",
               {{"data_dir", options_.data_dir}});
   } else {
@@ -81,9 +83,11 @@ void Server::OnNeedToCatchUpChanged() {
 
 void Server::UpdateGrpcHealth() {
   if (stopping_) return;
-  frontend_->SetServing(!node_->needs_catch_up() && !node_->IsNew());
-  // Look again, because OnCaughtUp() follows neither a freed index nor a catch-up that an older build began.
-  if (!node_->needs_catch_up() && node_->IsNew())
+  const bool is_current = !node_->IsNew() && node_->IsPublished();
+  frontend_->SetServing(!node_->needs_catch_up() && is_current);
+  // Look again, because no event follows a freed index, a catch-up that an older build began, or a
+  // publication that this member replays from its own log.
+  if (!node_->needs_catch_up() && !is_current)
     health_timer_ = loop_.After(options_.heartbeat_interval, [this] { UpdateGrpcHealth(); });
 }
 

@@ -66,7 +66,7 @@ absl::Status Server::Start(OnEnd on_end, SetStart start) {
   on_end_ = std::move(on_end);
   // This check comes first, because --auto-tls writes into the data directory.
   if (absl::Status status = CheckForEtcdData(options_); !status.ok()) return status;
-  if (absl::Status status = tls_.Open(loop_.io(), options_.security, log_); !status.ok()) return status;
+  if (absl::Status status = OpenTls(); !status.ok()) return status;
   if (absl::Status status = secret_keys_.Open(options_.security.secret_key_file); !status.ok()) return status;
   if (options_.member_set) return StartInSet(start);
   if (absl::Status status = FindIdentity(); !status.ok()) return status;
@@ -74,12 +74,41 @@ absl::Status Server::Start(OnEnd on_end, SetStart start) {
   return Run();
 }
 
+absl::Status Server::HoldDirectory() {
+  if (options_.opened_dir.valid()) return absl::OkStatus();
+  absl::StatusOr<HeldDirectory> held = storage::HoldDataDir(options_.data_dir);
+  if (!held.ok()) return Annotate(held.status(), "cannot open the data directory " + options_.data_dir);
+  options_.opened_dir = *std::move(held);
+  if (!options_.opened_dir.follows_moves()) {
+    log_.Warn("this member can harm a directory that takes its data directory's place: mount /proc",
+              {{"data_dir", options_.data_dir}});
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Server::OpenTls() {
+  SecurityOptions security = options_.security;
+  for (wire::TlsSettings* tls : {&security.client_tls, &security.peer_tls}) {
+    if (!tls->is_self_signed()) continue;
+    // The member keeps these files in its data directory, and makes them again when they are missing.
+    if (absl::Status status = HoldDirectory(); !status.ok()) return status;
+    for (std::string* file : {&tls->cert_file, &tls->key_file})
+      file->replace(0, options_.data_dir.size(), options_.opened_dir.path());
+  }
+  return WithRealPaths(tls_.Open(loop_.io(), security, log_));
+}
+
+absl::StatusOr<std::optional<storage::Identity>> Server::PeekIdentity() const {
+  absl::StatusOr<std::optional<storage::Identity>> stored =
+      storage::PeekIdentity(options_.opened_dir.valid() ? options_.opened_dir.path() : options_.data_dir);
+  if (!stored.ok()) return Annotate(stored.status(), "cannot open the data directory " + options_.data_dir);
+  return stored;
+}
+
 // The data directory knows best; the flags about the initial cluster count for a member without data alone.
 absl::Status Server::FindIdentity() {
-  const absl::StatusOr<std::optional<storage::Identity>> stored = storage::PeekIdentity(options_.data_dir);
-  if (!stored.ok()) {
-    return Annotate(stored.status(), "cannot open the data directory " + options_.data_dir);
-  }
+  const absl::StatusOr<std::optional<storage::Identity>> stored = PeekIdentity();
+  if (!stored.ok()) return stored.status();
   if (!stored->has_value()) {
     if (options_.srv.domain.empty()) return FollowFlags();
     SearchDns();
@@ -169,8 +198,8 @@ void Server::Join() {
 }
 
 absl::Status Server::StartInSet(SetStart start) {
-  const absl::StatusOr<std::optional<storage::Identity>> stored = storage::PeekIdentity(options_.data_dir);
-  if (!stored.ok()) return Annotate(stored.status(), "cannot open the data directory " + options_.data_dir);
+  const absl::StatusOr<std::optional<storage::Identity>> stored = PeekIdentity();
+  if (!stored.ok()) return stored.status();
   identity_ = stored->value_or(storage::Identity());
   if (stored->has_value()) {
     if (absl::Status opened = OpenStorage(); !opened.ok()) return opened;
@@ -261,12 +290,13 @@ absl::Status Server::Run() {
   if (status.ok()) status = CheckState();
   if (!status.ok()) return status;
   MakeNode();
-  file_watch_ = std::make_unique<FileWatch>(*node_, storage_, log_);
+  file_watch_ = std::make_unique<FileWatch>(*node_, node_->queries(), storage_, log_);
   status = OpenFrontend();
   if (!status.ok()) return status;
   node_->Start();
   guard_->Start();
-  age_recorder_ = std::make_unique<AgeRecorder>(*node_, options_.data_dir, identity_.incarnation_id, log_);
+  age_recorder_ =
+      std::make_unique<AgeRecorder>(*node_, options_.opened_dir.path(), identity_.incarnation_id, log_);
   OnNeedToCatchUpChanged();
   transport_->Start(node_.get(), [this] { return DescribeMembers(); });
   if (in_set_ != nullptr) in_set_->Serve(*node_, *transport_);
@@ -340,8 +370,9 @@ absl::Status Server::OpenStorage() {
     if (absl::Status status = storage_.directory->BeginAnew(); !status.ok()) return status;
     const storage::MemberStorage closed = std::move(storage_);
   }
+  if (absl::Status status = HoldDirectory(); !status.ok()) return status;
   storage::MemberStorageOptions options;
-  options.path = options_.data_dir;
+  options.held = options_.opened_dir;
   options.identity = identity_;
   options.identity.incarnation_id = random_.Next() | 1;  // of a new directory
   options.start_token = random_.Next();
@@ -366,7 +397,7 @@ absl::Status Server::OpenStorage() {
     // The guard would give the reserve up, and has not begun.
     log_.Warn("no room to open the data directory: once more without the reserve",
               {{"reason", storage.status()}});
-    if (absl::Status dropped = MakePosixVolume(options_.data_dir)->DropReserve(); !dropped.ok())
+    if (absl::Status dropped = MakePosixVolume(options_.opened_dir.path())->DropReserve(); !dropped.ok())
       return dropped;
     storage = storage::OpenMemberStorage(std::move(options));
   }
@@ -464,7 +495,7 @@ void Server::MakeNode() {
   options.build = OwnBuild();
   options.finish_upgrades_after = options_.finish_upgrades_after;
   options.max_learners = options_.max_learners;
-  ReadRecordedAge(options_.data_dir, identity_.incarnation_id, &options);
+  ReadRecordedAge(options_.opened_dir.path(), identity_.incarnation_id, &options);
   options.client_urls = Strings(options_.advertise_client_urls);
   options.heartbeat_interval = options_.heartbeat_interval;
   options.election_timeout = options_.election_timeout;
@@ -490,7 +521,8 @@ void Server::MakeNode() {
                     return setting == 0 ? ReadMemoryLimit()
                                         : static_cast<uint64_t>(std::max<int64_t>(setting, 0));
                   }};
-  guard_ = std::make_unique<Guard>(std::move(guard), *node_, MakePosixVolume(options_.data_dir), log_);
+  guard_ =
+      std::make_unique<Guard>(std::move(guard), *node_, MakePosixVolume(options_.opened_dir.path()), log_);
   node_->SetAdmission(guard_.get());
 }
 
@@ -498,12 +530,13 @@ absl::Status Server::OpenFrontend() {
   const auto add_metrics = [this](MetricFamilies* out) {
     AddTransportMetrics(identity_.member_id, transport_->stats(), out);
     pauses_.AddMetrics(out);
+    file_watch_->AddMetrics(out);
   };
   frontend_ = std::make_unique<Frontend>(
       options_, Frontend::Dependencies{loop_, random_, *node_, node_->queries(), node_->upgrades(), tls_,
                                        secret_keys_.in_use(), syncs_, log_, add_metrics,
                                        [this] { return transport_->stats().strays; },
-                                       [this] { return file_watch_->Judge(); }});
+                                       [this] { return file_watch_->Judge(); }, file_watch_->holds()});
   return frontend_->Open();
 }
 

@@ -56,6 +56,11 @@ class Server final : private NodeObserver {
   absl::Status Start(OnEnd on_end, SetStart start = SetStart::kUsual);
   // After the end: a member may ask for a new Server, with this argument of Start().
   std::optional<SetStart> next_start() const { return next_start_; }
+  // The next Server must get this in its options, so that the process stays with one directory.
+  const HeldDirectory& opened_dir() const { return options_.opened_dir; }
+  // True if the destructor must not run. A database that closes deletes the files that it does not know, and
+  // another program may have put a copy's files in the place of its own. Blocks.
+  bool HasLostFile() const { return file_watch_ != nullptr && file_watch_->HasLostFile(); }
   // True if --member-set-take-over has begun, and this member has not left the restored cluster.
   bool is_taking_over() const {
     return node_ != nullptr && options_.member_set && options_.member_set->takes_over;
@@ -73,6 +78,9 @@ class Server final : private NodeObserver {
  private:
   // For those that are to join.
   internal::MemberAnswer DescribeMembers() const;
+  absl::Status HoldDirectory();
+  absl::Status OpenTls();
+  absl::StatusOr<std::optional<storage::Identity>> PeekIdentity() const;
   absl::Status FindIdentity();
   // Who this member is on a directory without data: at once, or when `joining_` has ended.
   absl::Status FollowFlags();
@@ -131,7 +139,7 @@ class Server final : private NodeObserver {
   std::string NameOf(raft::NodeId member) const;
   void OnLogStalled(const absl::Status& reason);
 
-  Options options_;  // changes only when DNS has named the initial members
+  Options options_;  // changes only when the directory is opened, or DNS has named the initial members
   AsioLoop& loop_;
   Random& random_;
   Logger& log_;

@@ -10,6 +10,7 @@
 #include "client/terminal/progress.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "common/held_directory.h"
 #include "storage/recovery/backup_folder.h"
 #include "storage/recovery/point_in_time.h"
 #include "storage/recovery/replaced_clusters.h"
@@ -24,7 +25,7 @@ storage::PointProgress ShowOn(Progress& progress) {
   return [&progress, next_at = absl::InfinitePast()](const std::string& doing) mutable {
     if (absl::Now() < next_at) return;
     next_at = absl::Now() + absl::Milliseconds(100);
-    progress.Text(doing);
+    progress.Text(WithRealPaths(doing));
   };
 }
 
@@ -121,12 +122,14 @@ bool IsFolder(const std::string& path) {
 }
 
 int ShowBackupFolder(Session& session, const std::string& folder) {
+  const HeldDirectory held(folder);
   absl::StatusOr<storage::FolderContents> contents;
   {
     Progress progress(session.progress());
-    contents = storage::InspectFolder(folder, ShowOn(progress));
+    contents = storage::InspectFolder(held.path(), ShowOn(progress));
   }
-  if (!contents.ok()) return session.Fail(contents.status());
+  if (!contents.ok()) return session.Fail(WithRealPaths(contents.status()));
+  for (std::string& problem : contents->problems) problem = WithRealPaths(problem);
   if (session.json()) {
     session.PrintJson(FolderToJson(folder, *contents));
   } else {
@@ -143,15 +146,16 @@ int RestoreBackupFolder(Session& session, const std::string& folder, const Point
   }
   const absl::StatusOr<storage::RestorePoint> until = PointOf(point);
   if (!until.ok()) return session.FailUsage(until.status());
+  const HeldDirectory held(folder);
   absl::StatusOr<storage::RestoredPoint> result;
   {
     Progress progress(session.progress());
-    result = storage::RestoreFolder(folder, *until, arguments.data_dir, plan, ShowOn(progress));
+    result = storage::RestoreFolder(held.path(), *until, arguments.data_dir, plan, ShowOn(progress));
   }
-  if (!result.ok()) return session.Fail(result.status());
+  if (!result.ok()) return session.Fail(WithRealPaths(result.status()));
   session.Note(DescribePoint(*result, point.revision.has_value()));
   // The newest cluster may be an empty one, founded after all disks were lost.
-  for (const storage::ReplacedCluster& cluster : ReplacedIn(folder)) {
+  for (const storage::ReplacedCluster& cluster : ReplacedIn(held.path())) {
     if (cluster.last_time < result->moment.time) session.Note("an earlier " + DescribeReplaced(cluster));
   }
   // The newest state changes while the backup runs, so the other members need its time.

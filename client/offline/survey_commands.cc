@@ -12,6 +12,7 @@
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "common/held_directory.h"
 #include "storage/recovery/restore.h"
 #include "storage/recovery/verify.h"
 
@@ -122,21 +123,22 @@ void PrintAdvice(Session& session, const std::vector<Survivor>& survivors, const
   }
 }
 
-absl::StatusOr<std::vector<Survivor>> SurveyAll(const std::vector<std::string>& directories) {
+absl::StatusOr<std::vector<Survivor>> SurveyAll(const std::vector<HeldDirectory>& directories) {
   std::vector<Survivor> survivors;
-  for (const std::string& directory : directories) {
-    absl::StatusOr<storage::Survey> survey = storage::SurveyDataDir(directory);
+  for (const HeldDirectory& directory : directories) {
+    absl::StatusOr<storage::Survey> survey = storage::SurveyDataDir(directory.path());
     if (!survey.ok()) {
       return absl::Status(survey.status().code(),
-                          absl::StrCat(directory, ": ", std::string(survey.status().message())));
+                          absl::StrCat(directory.name(), ": ", std::string(survey.status().message())));
     }
-    survivors.push_back({directory, *std::move(survey)});
+    survivors.push_back({directory.name(), *std::move(survey)});
   }
   return survivors;
 }
 
 int CompareSurveys(Session& session, const RecoverArguments& arguments) {
-  const auto survivors = SurveyAll(arguments.directories);
+  const auto survivors =
+      SurveyAll(std::vector<HeldDirectory>(arguments.directories.begin(), arguments.directories.end()));
   if (!survivors.ok()) return session.Fail(survivors.status());
   const absl::StatusOr<Advice> advice = Advise(*survivors);
   if (!advice.ok()) return session.Fail(advice.status());
@@ -147,7 +149,9 @@ int CompareSurveys(Session& session, const RecoverArguments& arguments) {
 int MakeCluster(Session& session, const RecoverArguments& arguments) {
   const absl::StatusOr<storage::RestorePlan> plan = arguments.plan.ToPlan();
   if (!plan.ok()) return session.FailUsage(plan.status());
-  const auto survivors = SurveyAll({arguments.from});
+  // Hold it from here on, because the operator confirms this directory's data.
+  const HeldDirectory from(arguments.from);
+  const auto survivors = SurveyAll({from});
   if (!survivors.ok()) return session.Fail(survivors.status());
   if (const std::optional<std::string> warning = WarningOfObserver(survivors->front()))
     session.Note(*warning);
@@ -161,7 +165,7 @@ int MakeCluster(Session& session, const RecoverArguments& arguments) {
   absl::StatusOr<storage::Restored> restored;
   {
     Progress progress(session.progress());
-    restored = storage::RestoreSurvivor(arguments.from, arguments.plan.data_dir, *plan,
+    restored = storage::RestoreSurvivor(from.path(), arguments.plan.data_dir, *plan,
                                         [&](std::string_view doing, uint64_t done, uint64_t total) {
                                           progress.Bytes(std::string(doing), done, total);
                                         });

@@ -68,6 +68,7 @@ class Examination {
     Integrity();
     Alarms();
     WhatMembersFound();
+    HeldMembers();
     MoveToTls();
     std::stable_sort(findings_.begin(), findings_.end(),
                      [](const Finding& a, const Finding& b) { return a.severity() > b.severity(); });
@@ -620,6 +621,20 @@ class Examination {
         }
       }
     }
+  }
+
+  // A member that holds its writes also stands still, and knows no new login. The advice for those symptoms
+  // would mislead, and a stop could lose its data.
+  void HeldMembers() {
+    std::set<uint64_t> held;
+    for (const Finding& finding : findings_) {
+      if (finding.check() == "files" && finding.severity() == Finding::CRITICAL)
+        held.insert(finding.member_id());
+    }
+    std::erase_if(findings_, [&held](const Finding& finding) {
+      return held.contains(finding.member_id()) &&
+             (finding.check() == "stall" || finding.check() == "access");
+    });
   }
 
   // A member does not know on which URLs the others listen, so only all answers together show that step 1 is

@@ -134,8 +134,13 @@ absl::Status MemberInSet::LeaveOldData(uint64_t new_cluster) {
                      {{"member", FormatId(member_.identity.member_id.value())}, {"data_dir", data_dir}});
     return absl::OkStatus();
   }
+  const HeldDirectory& opened = member_.options.opened_dir;
+  if (opened.IsDisplaced()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        data_dir, " no longer names the directory that this member has opened: start the member again"));
+  }
   std::error_code error;
-  const std::filesystem::path path = std::filesystem::canonical(data_dir, error);
+  const std::filesystem::path path = std::filesystem::canonical(opened.Location(), error);
   const std::string aside =
       absl::StrCat(path.string(), ".before-restore-", FormatId(member_.identity.incarnation_id));
   {
@@ -150,6 +155,7 @@ absl::Status MemberInSet::LeaveOldData(uint64_t new_cluster) {
                    {{"path", aside}});
   // The data directory may be a link to the renamed one.
   std::filesystem::create_directory(path, error);
+  if (!opened.Reopen()) return storage::ErrnoStatus(errno, "opening", data_dir);
   return storage::SyncDirectory(path.parent_path());
 }
 

@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/cidr.h"
+#include "common/held_directory.h"
 #include "common/member_set.h"
 #include "common/url.h"
 #include "server/core/guard/auto_compaction.h"
@@ -64,6 +65,8 @@ struct Options {
   std::string name;
   std::string data_dir;
   bool data_dir_is_explicit = false;
+  // The member sets this when it first uses `data_dir`. All file operations go through it.
+  HeldDirectory opened_dir;
 
   std::vector<Url> listen_client_urls;
   std::vector<Url> advertise_client_urls;

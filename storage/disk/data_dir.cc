@@ -17,6 +17,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/format_id.h"
+#include "storage/disk/lost_files.h"
 #include "storage/disk/rocksdb_util.h"
 
 namespace cairn::storage {
@@ -53,7 +54,7 @@ std::optional<uint64_t> HexField(absl::string_view line, absl::string_view name)
 
 absl::StatusOr<Identity> DecodeIdentity(const std::string& text, const std::string& path) {
   const absl::Status damaged = absl::DataLossError(absl::StrCat(
-      path,
+      WithRealPaths(path),
       " is damaged or not cairn's: replace this member from a healthy one (cairn member replace) "
       "and give the new one an empty directory; if it is the only one, restore a backup"));
   const std::vector<absl::string_view> lines = absl::StrSplit(text, '\n');
@@ -75,8 +76,8 @@ absl::StatusOr<Identity> DecodeIdentity(const std::string& text, const std::stri
   return identity;
 }
 
-absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
-  const std::string lock_path = LockPath(path);
+absl::StatusOr<FileDescriptor> Lock(const HeldDirectory& directory) {
+  const std::string lock_path = LockPath(directory.path());
   FileDescriptor file(open(lock_path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!file.valid()) return ErrnoStatus(errno, "opening", lock_path);
   if (flock(file.get(), LOCK_EX | LOCK_NB) != 0) {
@@ -84,7 +85,7 @@ absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
     char pid[24] = {};
     const ssize_t got = pread(file.get(), pid, sizeof pid - 1, 0);
     return absl::FailedPreconditionError(
-        absl::StrCat(path, " is in use by another cairnd (pid ", got > 0 ? pid : "unknown",
+        absl::StrCat(directory.name(), " is in use by another cairnd (pid ", got > 0 ? pid : "unknown",
                      "): stop that one first, or give this one another --data-dir"));
   }
   const std::string pid = absl::StrCat(getpid());
@@ -116,15 +117,16 @@ absl::StatusOr<std::vector<fs::path>> Parts(const std::string& path) {
 }
 
 // To a member it would be an empty directory, in which it might found a new cluster.
-absl::Status CheckRestored(const std::string& path) {
+absl::Status CheckRestored(const HeldDirectory& directory) {
+  const std::string& name = directory.name();
   std::error_code error;
   // Beside it where there was no directory yet.
-  const std::string beside = absl::StrCat(absl::StripSuffix(path, "/"), ".", kRestoringDirectory);
-  const bool begun = fs::exists(beside, error) && !fs::exists(IdentityPath(path), error);
-  if (!begun && !IsRestoreIncomplete(path)) return absl::OkStatus();
+  const std::string beside = absl::StrCat(absl::StripSuffix(name, "/"), ".", kRestoringDirectory);
+  const bool begun = fs::exists(beside, error) && !fs::exists(IdentityPath(directory.path()), error);
+  if (!begun && !IsRestoreIncomplete(directory.path())) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      absl::StrCat("a restore into ", path, " is under way or was cut short: run it again, or remove ",
-                   begun ? beside : RestoringPath(path)));
+      absl::StrCat("a restore into ", name, " is under way or was cut short: run it again, or remove ",
+                   begun ? beside : RestoringPath(name)));
 }
 
 }  // namespace
@@ -142,17 +144,18 @@ bool IsRestoreIncomplete(const std::string& path) {
 
 absl::Status MissingPart(const std::string& path) {
   return absl::FailedPreconditionError(absl::StrCat(
-      path,
+      WithRealPaths(path),
       " is missing although this member has run before: a part of the data directory was removed "
       "or its disk is not mounted; put it back, or remove the member from the cluster and add a "
       "new one with an empty directory"));
 }
 
 absl::StatusOr<std::optional<Identity>> PeekIdentity(const std::string& path) {
-  if (absl::Status status = CheckRestored(path); !status.ok()) return status;
+  const HeldDirectory directory(path);
+  if (absl::Status status = CheckRestored(directory); !status.ok()) return status;
   std::error_code error;
-  if (fs::exists(MarkerPath(path), error)) return std::nullopt;  // will be made anew
-  const absl::StatusOr<std::string> text = ReadFile(IdentityPath(path));
+  if (fs::exists(MarkerPath(directory.path()), error)) return std::nullopt;  // will be made anew
+  const absl::StatusOr<std::string> text = ReadFile(IdentityPath(directory.path()));
   if (absl::IsNotFound(text.status())) return std::nullopt;
   if (!text.ok()) return text.status();
   absl::StatusOr<Identity> identity = DecodeIdentity(*text, IdentityPath(path));
@@ -160,45 +163,75 @@ absl::StatusOr<std::optional<Identity>> PeekIdentity(const std::string& path) {
   return *identity;
 }
 
-absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, const Identity& expected) {
-  if (absl::Status status = CheckRestored(path); !status.ok()) return status;
-  if (HoldsEtcdData(path)) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(path,
-                     " holds the data of an etcd member: use an empty --data-dir, and restore a snapshot "
-                     "of etcd into it with cairn snapshot restore"));
-  }
+absl::StatusOr<HeldDirectory> HoldDataDir(const std::string& path) {
   std::error_code error;
   if (!fs::exists(path, error)) {
+    if (absl::Status status = CheckRestored(HeldDirectory(path)); !status.ok()) return status;
     fs::path made = fs::absolute(path);
     if (!made.has_filename()) made = made.parent_path();  // a slash at its end
     fs::create_directories(made, error);
     if (error) return ErrnoStatus(error.value(), "making", made.string());
     if (absl::Status status = SyncDirectory(made.parent_path().string()); !status.ok()) return status;
   }
-  // A volume that is another's, and may be written to, stays as it is: a container's, say.
-  if (chmod(path.c_str(), 0700) != 0 && errno != EPERM) {
-    return ErrnoStatus(errno, "setting the mode of", path);
-  }
-  absl::StatusOr<FileDescriptor> lock = Lock(path);
-  if (!lock.ok()) return lock.status();
-  std::unique_ptr<DataDir> directory(new DataDir(path, *std::move(lock)));
-  if (absl::Status status = directory->LoadIdentity(expected); !status.ok()) return status;
+  HeldDirectory directory(path);
+  if (!directory.valid()) return ErrnoStatus(errno, "opening", path);
   return directory;
+}
+
+absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, const Identity& expected) {
+  absl::StatusOr<HeldDirectory> directory = HoldDataDir(path);
+  if (!directory.ok()) return directory.status();
+  return Open(*std::move(directory), expected);
+}
+
+absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(HeldDirectory directory, const Identity& expected) {
+  if (absl::Status status = CheckRestored(directory); !status.ok()) return status;
+  if (HoldsEtcdData(directory.path())) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory.name(),
+                     " holds the data of an etcd member: use an empty --data-dir, and restore a snapshot "
+                     "of etcd into it with cairn snapshot restore"));
+  }
+  // A volume that is another's, and may be written to, stays as it is: a container's, say.
+  if (chmod(directory.path().c_str(), 0700) != 0 && errno != EPERM) {
+    return ErrnoStatus(errno, "setting the mode of", directory.name());
+  }
+  absl::StatusOr<FileDescriptor> lock = Lock(directory);
+  if (!lock.ok()) return lock.status();
+  std::unique_ptr<DataDir> opened(new DataDir(std::move(directory), *std::move(lock)));
+  if (absl::Status status = opened->LoadIdentity(expected); !status.ok()) return status;
+  const std::string log = opened->path() + "/raft";
+  if (opened->is_new_ && mkdir(log.c_str(), 0700) != 0) return ErrnoStatus(errno, "making", log);
+  opened->log_ = opened->held_.Child("raft");
+  if (!opened->log_.valid() && errno != ENOENT && errno != ENOTDIR) return ErrnoStatus(errno, "opening", log);
+  return opened;
+}
+
+absl::StatusOr<std::unique_ptr<DataDir>> DataDir::OpenUsed(const std::string& path) {
+  HeldDirectory directory(path);
+  const int error = directory.valid() ? 0 : errno;
+  const absl::StatusOr<std::optional<Identity>> identity = PeekIdentity(directory.path());
+  if (!identity.ok()) return identity.status();
+  if (!identity->has_value()) {
+    return absl::NotFoundError(
+        absl::StrCat(directory.name(), " holds no member's data, or its first start was cut short"));
+  }
+  if (error != 0) return ErrnoStatus(error, "opening", path);
+  return Open(std::move(directory), **identity);
 }
 
 absl::Status DataDir::LoadIdentity(const Identity& expected) {
   std::error_code error;
-  const bool half_made = fs::exists(MarkerPath(path_), error);
-  absl::StatusOr<std::string> text = ReadFile(IdentityPath(path_));
+  const bool half_made = fs::exists(MarkerPath(path()), error);
+  absl::StatusOr<std::string> text = ReadFile(IdentityPath(path()));
   if (half_made || absl::IsNotFound(text.status())) {
-    absl::StatusOr<std::vector<fs::path>> parts = Parts(path_);
+    absl::StatusOr<std::vector<fs::path>> parts = Parts(path());
     if (!parts.ok()) return parts.status();
-    if (!half_made && !parts->empty()) return MissingPart(IdentityPath(path_));
+    if (!half_made && !parts->empty()) return MissingPart(IdentityPath(path()));
     return BeginFirstStart(expected);
   }
   if (!text.ok()) return text.status();
-  absl::StatusOr<Identity> identity = DecodeIdentity(*text, IdentityPath(path_));
+  absl::StatusOr<Identity> identity = DecodeIdentity(*text, IdentityPath(path()));
   if (!identity.ok()) return identity.status();
   identity_ = *identity;
   return Compare(expected);
@@ -207,14 +240,14 @@ absl::Status DataDir::LoadIdentity(const Identity& expected) {
 absl::Status DataDir::BeginFirstStart(const Identity& identity) {
   is_new_ = true;
   identity_ = identity;
-  if (absl::Status status = WriteFileDurably(MarkerPath(path_), ""); !status.ok()) return status;
+  if (absl::Status status = WriteFileDurably(MarkerPath(path()), ""); !status.ok()) return status;
   // Nothing was promised to anybody before the marker goes: what an earlier try left may go.
-  absl::StatusOr<std::vector<fs::path>> parts = Parts(path_);
+  absl::StatusOr<std::vector<fs::path>> parts = Parts(path());
   if (!parts.ok()) return parts.status();
   for (const fs::path& part : *parts) {
     if (absl::Status status = RemoveAll(part); !status.ok()) return status;
   }
-  return WriteFileDurably(IdentityPath(path_), EncodeIdentity(identity));
+  return WriteFileDurably(IdentityPath(path()), EncodeIdentity(identity));
 }
 
 absl::Status DataDir::Compare(const Identity& expected) const {
@@ -222,47 +255,55 @@ absl::Status DataDir::Compare(const Identity& expected) const {
       "check --data-dir, --name, --initial-cluster and --initial-cluster-token, or use an empty directory";
   if (identity_.cluster_id != expected.cluster_id) {
     return absl::FailedPreconditionError(
-        absl::StrCat(path_, " holds data of cluster ", FormatId(identity_.cluster_id),
+        absl::StrCat(held_.name(), " holds data of cluster ", FormatId(identity_.cluster_id),
                      ", this member is of cluster ", FormatId(expected.cluster_id), ": ", next));
   }
   if (identity_.member_id != expected.member_id) {
     return absl::FailedPreconditionError(
-        absl::StrCat(path_, " holds data of member ", FormatId(identity_.member_id.value()),
+        absl::StrCat(held_.name(), " holds data of member ", FormatId(identity_.member_id.value()),
                      ", this is member ", FormatId(expected.member_id.value()), ": ", next));
   }
   return absl::OkStatus();
 }
 
+std::string DataDir::FindLostIdentity() const {
+  const std::string file = IdentityPath(path());
+  const FileContent content = ReadWholeFile(file);
+  // Another error may pass, such as a lack of descriptors.
+  const bool is_lost = content.error == 0 ? content.bytes != EncodeIdentity(identity_) : IsFileGone(file);
+  return is_lost ? file : "";
+}
+
 absl::Status DataDir::MarkOutdated(const std::string& why) const {
-  return WriteFileDurably(OutdatedPath(path_), why);
+  return WriteFileDurably(OutdatedPath(path()), why);
 }
 
 absl::Status DataDir::CheckOutdated() const {
-  const absl::StatusOr<std::string> why = ReadFile(OutdatedPath(path_));
+  const absl::StatusOr<std::string> why = ReadFile(OutdatedPath(path()));
   if (absl::IsNotFound(why.status())) return absl::OkStatus();
   if (!why.ok()) return why.status();
   return absl::FailedPreconditionError(
-      absl::StrCat(path_, " is not to be used any more (a new member needs an empty one): ", *why));
+      absl::StrCat(held_.name(), " is not to be used any more (a new member needs an empty one): ", *why));
 }
 
 absl::Status DataDir::FinishFirstStart() {
-  if (absl::Status status = SyncDirectory(path_); !status.ok()) return status;
-  if (unlink(MarkerPath(path_).c_str()) != 0) return ErrnoStatus(errno, "removing", MarkerPath(path_));
+  if (absl::Status status = SyncDirectory(path()); !status.ok()) return status;
+  if (unlink(MarkerPath(path()).c_str()) != 0) return ErrnoStatus(errno, "removing", MarkerPath(path()));
   is_new_ = false;
-  return SyncDirectory(path_);
+  return SyncDirectory(path());
 }
 
-absl::Status DataDir::BeginAnew() const { return WriteFileDurably(MarkerPath(path_), ""); }
+absl::Status DataDir::BeginAnew() const { return WriteFileDurably(MarkerPath(path()), ""); }
 
 absl::Status DataDir::RemoveOtherStates(const std::string& current) const {
-  absl::StatusOr<std::vector<fs::path>> parts = Parts(path_);
+  absl::StatusOr<std::vector<fs::path>> parts = Parts(path());
   if (!parts.ok()) return parts.status();
   for (const fs::path& part : *parts) {
     const std::string name = part.filename().string();
     if (!IsStateDirectory(name) || name == current) continue;
     if (absl::Status status = RemoveAll(part); !status.ok()) return status;
   }
-  return RemoveAll(RestoringPath(path_));
+  return RemoveAll(RestoringPath(path()));
 }
 
 }  // namespace cairn::storage

@@ -8,6 +8,8 @@
 //   <data-dir>/state.N/      the replicated state: db/ (RocksDB) and index/ (index checkpoints)
 //   <data-dir>/restoring/    only while a restore makes the rest in it; the identity leaves it last
 //
+// All paths that a DataDir returns lead into the directory that it has opened (common/held_directory.h).
+//
 // Thread safety: none.
 // Lifetime:      the lock is held while the DataDir lives (or until the process ends).
 // Survives a crash: the identity, once Open has returned; it never changes afterwards, but by BeginAnew.
@@ -20,6 +22,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "common/held_directory.h"
 #include "raft/types.h"
 #include "storage/disk/file_util.h"
 
@@ -45,6 +48,9 @@ bool HoldsEtcdData(const std::string& path);
 // nothing. FAILED_PRECONDITION when a restore into it is incomplete.
 absl::StatusOr<std::optional<Identity>> PeekIdentity(const std::string& path);
 
+// Makes the directory if there is none. FAILED_PRECONDITION when a restore into it is incomplete.
+absl::StatusOr<HeldDirectory> HoldDataDir(const std::string& path);
+
 class DataDir {
  public:
   // Makes the directory (mode 0700) if there is none, locks it, and compares the identity it holds with
@@ -52,14 +58,23 @@ class DataDir {
   // and the next step, when it is in use, was written by a newer version, belongs to another cluster or
   // member, or a restore into it is incomplete.
   static absl::StatusOr<std::unique_ptr<DataDir>> Open(const std::string& path, const Identity& expected);
+  static absl::StatusOr<std::unique_ptr<DataDir>> Open(HeldDirectory directory, const Identity& expected);
+  // Locks the directory of any member, and never makes one. NOT_FOUND: it holds no member's data.
+  static absl::StatusOr<std::unique_ptr<DataDir>> OpenUsed(const std::string& path);
 
-  const std::string& path() const { return path_; }
+  const HeldDirectory& held() const { return held_; }
+  const HeldDirectory& held_log() const { return log_; }  // not valid if raft/ is missing
+  const std::string& path() const { return held_.path(); }
   const Identity& identity() const { return identity_; }
   // The first start has not been completed: the parts are to be made.
   bool is_new() const { return is_new_; }
 
-  std::string raft_path() const { return path_ + "/raft"; }
-  std::string state_path(const std::string& state_directory) const { return path_ + "/" + state_directory; }
+  std::string raft_path() const { return log_.path(); }
+  std::string state_path(const std::string& state_directory) const { return path() + "/" + state_directory; }
+
+  // Returns the path of the file `identity` if another program has removed or changed it, or else nothing. A
+  // copy of another directory over this one changes it. Any thread.
+  std::string FindLostIdentity() const;
 
   // The cluster has refused this directory: it is an older copy of what the member ran on, or another one.
   // Durable on return.
@@ -79,14 +94,15 @@ class DataDir {
   absl::Status RemoveOtherStates(const std::string& current) const;
 
  private:
-  DataDir(std::string path, FileDescriptor lock) : path_(std::move(path)), lock_(std::move(lock)) {}
+  DataDir(HeldDirectory held, FileDescriptor lock) : held_(std::move(held)), lock_(std::move(lock)) {}
 
   absl::Status LoadIdentity(const Identity& expected);
   absl::Status BeginFirstStart(const Identity& identity);
   absl::Status Compare(const Identity& expected) const;
 
-  const std::string path_;
+  const HeldDirectory held_;
   const FileDescriptor lock_;
+  HeldDirectory log_;
   Identity identity_;
   bool is_new_ = false;
 };

@@ -12,6 +12,13 @@ void DirectoryRemover::Remove(std::string path) {
   worker_.Post([this, path = std::move(path)] { RemoveTree(path); });
 }
 
+void DirectoryRemover::Remove(HeldDirectory directory, std::string path) {
+  worker_.Post([this, directory = std::move(directory), path = std::move(path)] {
+    RemoveTree(directory.path());
+    env_->DeleteDir(path).PermitUncheckedError();
+  });
+}
+
 void DirectoryRemover::RemoveTree(const std::string& path) {
   std::vector<std::string> children;
   env_->GetChildren(path, &children).PermitUncheckedError();

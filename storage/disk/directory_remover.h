@@ -8,7 +8,9 @@
 #include <atomic>
 #include <cstdint>
 #include <string>
+#include <utility>
 
+#include "common/held_directory.h"
 #include "common/worker_pool.h"
 #include "rocksdb/env.h"
 
@@ -16,16 +18,20 @@ namespace cairn::storage {
 
 class DirectoryRemover {
  public:
-  DirectoryRemover(rocksdb::Env* env, uint64_t bytes_per_second)
-      : env_(env), bytes_per_second_(bytes_per_second) {}
+  // All paths that are given to Remove lie in `within`.
+  DirectoryRemover(HeldDirectory within, rocksdb::Env* env, uint64_t bytes_per_second)
+      : within_(std::move(within)), env_(env), bytes_per_second_(bytes_per_second) {}
   ~DirectoryRemover() { stop_ = true; }
 
   // With all that is in it. What cannot be removed stays for the next start.
   void Remove(std::string path);
+  // Empties `directory` wherever it is now. `path` is its old place, which goes only if it is empty.
+  void Remove(HeldDirectory directory, std::string path);
 
  private:
   void RemoveTree(const std::string& path);
 
+  const HeldDirectory within_;
   rocksdb::Env* const env_;
   const uint64_t bytes_per_second_;
   std::atomic<bool> stop_{false};

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "common/held_directory.h"
 #include "storage/disk/file_util.h"
 #include "storage/disk/gradual_delete.h"
 #include "storage/disk/rocksdb_util.h"
@@ -53,8 +54,8 @@ class FileBlobReader final : public BlobReader {
     if (absl::Status status = Fill(std::min<uint64_t>(size, kHeaderSize), &part_); !status.ok())
       return status;
     if (size < kHeaderSize + kTrailerSize || !part_.starts_with(kBlobMagic)) {
-      return absl::DataLossError(
-          absl::StrCat(path_, " is no blob of cairn: it is too short or begins with other bytes"));
+      return absl::DataLossError(absl::StrCat(
+          WithRealPaths(path_), " is no blob of cairn: it is too short or begins with other bytes"));
     }
     left_ = size - kHeaderSize - kTrailerSize;
     const uint32_t format = LoadLittle32(part_.data() + kBlobMagic.size());

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/held_directory.h"
 #include "rocksdb/options.h"
 #include "storage/disk/file_util.h"
 #include "storage/disk/gradual_delete.h"
@@ -139,7 +140,8 @@ absl::Status FileSnapshotSource::Read(size_t file, uint64_t offset, size_t bytes
   if (auto status = open_->Read(offset, bytes, &read, out->data()); !status.ok()) {
     return FromRocksDb(status, absl::StrCat("reading ", path));
   }
-  if (read.size() != bytes) return absl::DataLossError(absl::StrCat(path, " has become shorter"));
+  if (read.size() != bytes)
+    return absl::DataLossError(absl::StrCat(WithRealPaths(path), " has become shorter"));
   if (read.data() != out->data()) out->assign(read.data(), read.size());
   return absl::OkStatus();
 }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/held_directory.h"
 
 namespace cairn::storage {
 
@@ -24,7 +25,7 @@ bool IsDiskFull(const absl::Status& status) { return status.GetPayload(kDiskFull
 
 absl::Status ErrnoStatus(int error, std::string_view doing, std::string_view path) {
   const std::string message =
-      absl::StrCat(std::string(doing), " ", std::string(path), ": ", std::strerror(error));
+      absl::StrCat(std::string(doing), " ", WithRealPaths(std::string(path)), ": ", std::strerror(error));
   switch (error) {
     case ENOENT:
       return absl::NotFoundError(message);

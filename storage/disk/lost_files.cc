@@ -8,9 +8,20 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/strip.h"
 #include "common/file.h"
 
 namespace cairn::storage {
+namespace {
+
+// Returns 0 for any other name.
+uint64_t NumberOfManifest(absl::string_view name) {
+  uint64_t number = 0;
+  return absl::ConsumePrefix(&name, "MANIFEST-") && absl::SimpleAtoi(name, &number) ? number : 0;
+}
+
+}  // namespace
 
 bool IsFileGone(const std::string& path) { return access(path.c_str(), F_OK) != 0 && errno == ENOENT; }
 
@@ -44,27 +55,29 @@ std::string LostFiles::Find() {
 }
 
 std::string LostFiles::FindSuspect() {
-  std::string path = db_.GetName() + "/CURRENT";
-  const FileContent current = ReadWholeFile(path);
-  if (current.error == ENOENT) return path;
-  if (current.error == 0) {
-    // RocksDB replaces this file atomically, so an incomplete one is another program's work.
-    if (!current.bytes.ends_with('\n')) return path;
-    path = db_.GetName() + "/" + current.bytes.substr(0, current.bytes.size() - 1);
-    const std::optional<FileSighting> now = SightFile(path);
-    if (path == manifest_ ? IsFileLostSince(path, seen_) : IsFileGone(path)) return path;
-    if (now.has_value()) {
+  if (std::string other = find_other_ ? find_other_() : ""; !other.empty()) return other;
+  // Ask the database first. Its list of files only grows, and a new list has a higher number.
+  std::vector<std::string> names;
+  uint64_t manifest_bytes = 0;
+  if (!db_.GetLiveFiles(names, &manifest_bytes, /*flush_memtable=*/false).ok()) return "";
+  const std::string current_path = db_.GetName() + "/CURRENT";
+  const FileContent current = ReadWholeFile(current_path);
+  // The read can also fail for lack of descriptors. RocksDB replaces this file atomically, so an incomplete
+  // one is another program's work.
+  if (current.error == 0 ? !current.bytes.ends_with('\n') : IsFileGone(current_path)) return current_path;
+  for (const std::string& name : names) {
+    std::string path = db_.GetName() + name;
+    if (name.ends_with(".sst") && IsFileGone(path)) return path;
+    const uint64_t number = NumberOfManifest(absl::StripPrefix(name, "/"));
+    if (number == 0) continue;
+    if (current.error == 0 && NumberOfManifest(current.bytes) < number) return current_path;
+    if (path != manifest_) {
+      const std::optional<FileSighting> first = SightFile(path);
+      if (!first.has_value()) return IsFileGone(path) ? path : "";
       manifest_ = path;
-      seen_ = *now;
+      manifest_inode_ = first->inode;
     }
-  } else if (IsFileGone(path)) {  // The read can also fail for lack of descriptors.
-    return path;
-  }
-  std::vector<rocksdb::LiveFileMetaData> tables;
-  db_.GetLiveFilesMetaData(&tables);
-  for (const rocksdb::LiveFileMetaData& table : tables) {
-    path = table.directory + "/" + table.relative_filename;
-    if (IsFileGone(path)) return path;
+    if (IsFileLostSince(path, {manifest_inode_, manifest_bytes})) return path;
   }
   return "";
 }

@@ -6,9 +6,11 @@
 #define CAIRN_STORAGE_DISK_LOST_FILES_H_
 
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "rocksdb/db.h"
 
@@ -28,7 +30,11 @@ bool IsFileLostSince(const std::string& path, const FileSighting& before);
 // Watches a database's tables and their list. WalEnv watches the write-ahead logs.
 class LostFiles {
  public:
-  explicit LostFiles(rocksdb::DB& db) : db_(db) {}
+  // Returns the path of a lost file outside the database, or nothing.
+  using FindOther = std::function<std::string()>;
+
+  // `find_other` may be empty.
+  LostFiles(rocksdb::DB& db, FindOther find_other) : db_(db), find_other_(std::move(find_other)) {}
 
   // Returns the path of a lost file, or nothing.
   std::string Find();
@@ -37,9 +43,10 @@ class LostFiles {
   std::string FindSuspect();
 
   rocksdb::DB& db_;
+  const FindOther find_other_;
   std::mutex mutex_;
   std::string manifest_;  // This field and the next are guarded by mutex_.
-  FileSighting seen_;
+  uint64_t manifest_inode_ = 0;
 };
 
 }  // namespace cairn::storage

@@ -45,7 +45,9 @@ absl::Status CheckEarlier(const StateEngine& state, raft::LogIndex log_begins) {
 
 absl::StatusOr<MemberStorage> OpenMemberStorage(MemberStorageOptions options) {
   MemberStorage storage;
-  absl::StatusOr<std::unique_ptr<DataDir>> directory = DataDir::Open(options.path, options.identity);
+  absl::StatusOr<std::unique_ptr<DataDir>> directory = options.held.valid()
+                                                           ? DataDir::Open(options.held, options.identity)
+                                                           : DataDir::Open(options.path, options.identity);
   if (!directory.ok()) return directory.status();
   storage.directory = *std::move(directory);
   if (absl::Status status = storage.directory->CheckOutdated(); !status.ok()) return status;
@@ -53,6 +55,9 @@ absl::StatusOr<MemberStorage> OpenMemberStorage(MemberStorageOptions options) {
 
   options.log.path = storage.directory->raft_path();
   options.log.create = is_new;
+  options.log.find_other_loss = [opened = storage.directory.get()] { return opened->FindLostIdentity(); };
+  options.keeper.engine.find_other_loss = options.log.find_other_loss;
+  options.log.is_displaced = [log = storage.directory->held_log()] { return log.IsDisplaced(); };
   if (!is_new && !IsDatabase(options.log.path)) return MissingPart(options.log.path);
   absl::StatusOr<std::unique_ptr<RocksDbLogStore>> log = RocksDbLogStore::Open(std::move(options.log));
   if (!log.ok()) return log.status();
@@ -63,7 +68,7 @@ absl::StatusOr<MemberStorage> OpenMemberStorage(MemberStorageOptions options) {
   if (!is_new && (state.empty() || !IsDatabase(database))) return MissingPart(database);
   // Before anything is opened, so that no name is taken that a crash left behind.
   if (absl::Status status = storage.directory->RemoveOtherStates(state); !status.ok()) return status;
-  options.keeper.data_dir = options.path;
+  options.keeper.data_dir = storage.directory->held();
   options.keeper.store.self = storage.directory->identity().member_id.value();
   options.keeper.store.database_id = storage.directory->identity().incarnation_id;
   options.keeper.engine.accept_earlier = [begins = storage.log->FirstIndex()](const StateEngine& earlier) {

@@ -16,6 +16,7 @@ namespace cairn::storage {
 
 struct MemberStorageOptions {
   std::string path;
+  HeldDirectory held;        // If it is valid, it takes the place of `path`.
   Identity identity;         // as for DataDir::Open
   uint64_t start_token = 0;  // random
   // `path`, `data_dir` and `create` are filled in, and of the store `self` and `database_id`.

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "common/held_directory.h"
 #include "rocksdb/memtablerep.h"
 #include "rocksdb/table.h"
 #include "storage/disk/gradual_delete.h"
@@ -92,7 +93,8 @@ absl::StatusOr<uint64_t> CutTornEnd(const RocksDbLogStoreOptions& options, rocks
 
 // Names the log, and gives damage a next step unless it has one.
 absl::Status LogOpeningError(const std::string& path, const absl::Status& cause) {
-  const std::string message = absl::StrCat("opening the Raft log in ", path, ": ", cause.message());
+  const std::string message =
+      WithRealPaths(absl::StrCat("opening the Raft log in ", path, ": ", cause.message()));
   if (absl::IsDataLoss(cause) && !absl::StrContains(message, "cairn member replace"))
     return LostData(message);
   return {cause.code(), message};

@@ -84,6 +84,10 @@ struct RocksDbLogStoreOptions {
   // On the core loop: another program has removed this write-ahead log, and the store has saved its content
   // again. Empty: the store does not look for such losses.
   std::function<void(const std::string& path)> on_wal_replaced;
+  LostFiles::FindOther find_other_loss;
+  // On the log-sync thread: true while the next start would open another directory than `path`. No write
+  // ends meanwhile. Empty: the store does not ask.
+  std::function<bool()> is_displaced;
   // Opens whatever is left of a log that has lost data. No member may run on such a log.
   bool salvages = false;
 };
@@ -179,8 +183,11 @@ class RocksDbLogStore : public LogStore {
   void RunSyncs();
   SyncResult WriteAndSync(const std::vector<Submitted>& writes, rocksdb::WriteBatch* batch);
   rocksdb::Status WriteWhenThereIsRoom(rocksdb::Status refused, rocksdb::WriteBatch* batch);
+  rocksdb::Status WaitWhileDisplaced();
   rocksdb::Status ReplaceLostWals();
   rocksdb::Status LeaveWals();
+  // Returns false if the store is closing.
+  bool PauseBeforeRetry();
   void AddToBatch(const Submitted& submitted, rocksdb::WriteBatch* batch) const;
   // Any thread.
   void TellOfFullDisk(const rocksdb::Status& refused);
@@ -208,7 +215,7 @@ class RocksDbLogStore : public LogStore {
   const RocksDbLogStoreOptions options_;
   const std::unique_ptr<WalEnv> env_;
   const std::unique_ptr<rocksdb::DB> db_;
-  LostFiles lost_files_{*db_};
+  LostFiles lost_files_{*db_, options_.find_other_loss};
   const std::unique_ptr<rocksdb::ColumnFamilyHandle> meta_;
   const std::unique_ptr<rocksdb::ColumnFamilyHandle> log_;
 

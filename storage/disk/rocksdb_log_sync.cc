@@ -73,6 +73,19 @@ void RocksDbLogStore::RunSyncs() {
     ReplaceLostWals().PermitUncheckedError();
 }
 
+bool RocksDbLogStore::PauseBeforeRetry() {
+  std::unique_lock lock(mutex_);
+  return !submitted_.wait_for(lock, absl::ToChronoMilliseconds(kBetweenTries), [this] { return stop_; });
+}
+
+// A directory that was moved away and copied back therefore has every acknowledged write.
+rocksdb::Status RocksDbLogStore::WaitWhileDisplaced() {
+  while (options_.is_displaced()) {
+    if (!PauseBeforeRetry()) return rocksdb::Status::ShutdownInProgress();
+  }
+  return rocksdb::Status::OK();
+}
+
 rocksdb::Status RocksDbLogStore::ReplaceLostWals() {
   for (std::string lost; !(lost = env_->FindLostWal(/*reads_files=*/false)).empty();) {
     // A flush into a folder that is gone would end the member, and with it the last copy of the data.
@@ -86,9 +99,7 @@ rocksdb::Status RocksDbLogStore::ReplaceLostWals() {
       continue;
     }
     if (can_flush && !FoundNoRoom(status)) return status;
-    std::unique_lock lock(mutex_);
-    if (submitted_.wait_for(lock, absl::ToChronoMilliseconds(kBetweenTries), [this] { return stop_; }))
-      return status;
+    if (!PauseBeforeRetry()) return status;
   }
   return rocksdb::Status::OK();
 }
@@ -124,9 +135,10 @@ RocksDbLogStore::SyncResult RocksDbLogStore::WriteAndSync(const std::vector<Subm
     start = std::chrono::steady_clock::now();  // a full disk is not a slow one
   // On its own, so that its error is told from a write's: it may have lost what others rest on.
   if (status.ok() && kSync) status = db_->SyncWAL();
+  result.took = absl::FromChrono(std::chrono::steady_clock::now() - start);
+  if (status.ok() && options_.is_displaced) status = WaitWhileDisplaced();
   if (status.ok() && options_.on_wal_replaced) status = ReplaceLostWals();
   result.status = FromRocksDb(status, "writing the Raft log");
-  result.took = absl::FromChrono(std::chrono::steady_clock::now() - start);
   return result;
 }
 
@@ -143,12 +155,7 @@ void RocksDbLogStore::TellOfFullDisk(const rocksdb::Status& refused) {
 // no start reads it.
 rocksdb::Status RocksDbLogStore::WriteWhenThereIsRoom(rocksdb::Status refused, rocksdb::WriteBatch* batch) {
   TellOfFullDisk(refused);
-  while (FoundNoRoom(refused)) {
-    {
-      std::unique_lock lock(mutex_);
-      if (submitted_.wait_for(lock, absl::ToChronoMilliseconds(kBetweenTries), [this] { return stop_; }))
-        break;
-    }
+  while (FoundNoRoom(refused) && PauseBeforeRetry()) {
     refused = LeaveSomethingToFlush();
     if (refused.ok()) refused = db_->Write(rocksdb::WriteOptions(), batch);
   }

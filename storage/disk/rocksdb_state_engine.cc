@@ -9,6 +9,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "common/held_directory.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/listener.h"
@@ -332,13 +333,14 @@ absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> RocksDbStateEngine::Open(
                              : rocksdb::DB::Open(db_options, options.path, families, &handles, &db);
   };
   const absl::StatusOr<std::optional<TornFile>> found = FindDamagedManifest(db_options.env, options.path);
-  if (!found.ok() && !options.create) return found.status();
+  if (!found.ok() && !options.create) return WithRealPaths(found.status());
   const std::optional<TornFile> damaged = found.value_or(std::nullopt);
   // RocksDB overlooks some damage. It would then remove tables, or skip records and use later ones.
   const bool cut_first = damaged && !options.create && (!options.read_only || damaged->SpansBlocks());
   rocksdb::Status opened = cut_first ? rocksdb::Status::Corruption() : open();
   if (damaged && opened.IsCorruption()) {
-    if (absl::Status cut = CutDamagedManifest(options, db_options.env, *damaged); !cut.ok()) return cut;
+    if (absl::Status cut = CutDamagedManifest(options, db_options.env, *damaged); !cut.ok())
+      return WithRealPaths(cut);
     opened = open();
   }
   if (!opened.ok()) return FromFailedOpen(opened, absl::StrCat("opening the state in ", options.path));
@@ -355,6 +357,7 @@ RocksDbStateEngine::RocksDbStateEngine(const RocksDbStateEngineOptions& options,
       alive_(std::move(alive)),
       watch_(std::move(watch)),
       db_(db),
+      lost_files_(*db_, options.find_other_loss),
       default_family_(handles[0]),
       most_small_tables_(options.most_small_tables) {
   for (int i = 0; i < kFamilyCount; ++i) families_[i] = handles[i + 1];

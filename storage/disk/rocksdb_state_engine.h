@@ -45,6 +45,8 @@ struct RocksDbStateEngineOptions {
   // Empty: it will do.
   std::function<absl::Status(const StateEngine& earlier)> accept_earlier;
 
+  LostFiles::FindOther find_other_loss;
+
   size_t block_cache_bytes = 64 << 20;
   size_t memtable_bytes = 16 << 20;  // of all families; a flush starts by itself when they are full
   uint64_t background_bytes_per_second = 64 << 20;  // of flushes; compactions have a quarter beside
@@ -111,7 +113,7 @@ class RocksDbStateEngine : public StateEngine {
   std::shared_ptr<bool> alive_;  // what is posted may come after the end
   const std::shared_ptr<BackgroundWatch> watch_;
   const std::unique_ptr<rocksdb::DB> db_;
-  mutable LostFiles lost_files_{*db_};
+  mutable LostFiles lost_files_;
   mutable std::atomic<bool> is_watched_ = false;       // FindLostFile() has been called.
   rocksdb::ColumnFamilyHandle* const default_family_;  // destroyed by the destructor, like families_
   Families families_{};

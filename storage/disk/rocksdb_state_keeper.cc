@@ -3,11 +3,13 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "storage/disk/file_util.h"
 #include "storage/disk/gradual_delete.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/snapshot_meta.h"
@@ -38,6 +40,22 @@ absl::Status MakeDirectory(rocksdb::Env* env, const std::string& path) {
   return FromRocksDb(env->CreateDirIfMissing(path), absl::StrCat("making ", path));
 }
 
+absl::StatusOr<HeldDirectory> MakeAndHold(rocksdb::Env* env, const HeldDirectory& parent,
+                                          const std::string& name) {
+  if (absl::Status status = MakeDirectory(env, parent.path() + "/" + name); !status.ok()) return status;
+  HeldDirectory held = parent.Child(name);
+  if (!held.valid()) return ErrnoStatus(errno, "opening", held.name());
+  return held;
+}
+
+absl::Status LinkReceived(rocksdb::Env* env, FileSnapshotSink* sink, const std::string& database) {
+  absl::Status status = sink->Finish();
+  if (status.ok()) status = MakeDirectory(env, database);
+  for (size_t i = 0; status.ok() && i < sink->manifest().files.size(); ++i)
+    status = LinkOrCopy(env, sink->PathOf(i), database + "/" + sink->manifest().files[i].name);
+  return status.ok() ? SyncDirectory(env, database) : status;
+}
+
 void RemoveNow(rocksdb::Env* env, const std::string& path) {
   std::vector<std::string> children;
   env->GetChildren(path, &children).PermitUncheckedError();
@@ -60,7 +78,9 @@ absl::StatusOr<std::unique_ptr<RocksDbStateKeeper>> RocksDbStateKeeper::Open(
   std::unique_ptr<RocksDbStateKeeper> keeper(new RocksDbStateKeeper(std::move(options)));
   keeper->newest_directory_ = NumberOf(directory);
   RemoveNow(keeper->env(), keeper->PathOf("snapshots"));
-  absl::StatusOr<std::unique_ptr<Opened>> opened = keeper->OpenState(directory, create);
+  const absl::StatusOr<HeldDirectory> held = MakeAndHold(keeper->env(), keeper->options_.data_dir, directory);
+  if (!held.ok()) return held.status();
+  absl::StatusOr<std::unique_ptr<Opened>> opened = keeper->OpenState(directory, *held, create);
   if (!opened.ok()) return opened.status();
   keeper->current_ = *std::move(opened);
   keeper->worker_.Post([] { setpriority(PRIO_PROCESS, 0, kWorkerNice); });  // of this thread alone, on Linux
@@ -69,7 +89,8 @@ absl::StatusOr<std::unique_ptr<RocksDbStateKeeper>> RocksDbStateKeeper::Open(
 
 RocksDbStateKeeper::RocksDbStateKeeper(RocksDbStateKeeperOptions options)
     : options_(std::move(options)),
-      remover_(std::make_shared<DirectoryRemover>(env(), options_.removed_bytes_per_second)) {}
+      remover_(
+          std::make_shared<DirectoryRemover>(options_.data_dir, env(), options_.removed_bytes_per_second)) {}
 
 RocksDbStateKeeper::~RocksDbStateKeeper() {
   alive_.reset();
@@ -83,19 +104,32 @@ rocksdb::Env* RocksDbStateKeeper::env() const {
   return options_.engine.env != nullptr ? options_.engine.env : DefaultEnv();
 }
 
+// Skips a name that is taken, because somebody may have moved another member's parts into the directory.
+std::string RocksDbStateKeeper::NextDirectory() {
+  for (;;) {
+    std::string directory = absl::StrCat("state.", ++newest_directory_);
+    if (!env()->FileExists(PathOf(directory)).ok()) return directory;
+  }
+}
+
 absl::StatusOr<std::unique_ptr<RocksDbStateKeeper::Opened>> RocksDbStateKeeper::OpenState(
-    const std::string& directory, bool create) const {
+    const std::string& name, const HeldDirectory& directory, bool create) const {
   auto opened = std::make_unique<Opened>();
-  opened->path = PathOf(directory);
-  if (absl::Status status = MakeDirectory(env(), opened->path); !status.ok()) return status;
+  opened->name = name;
+  opened->directory = directory;
+  for (const auto& [part, held] : {std::pair("db", &opened->database), std::pair("index", &opened->index)}) {
+    absl::StatusOr<HeldDirectory> made = MakeAndHold(env(), directory, part);
+    if (!made.ok()) return made.status();
+    *held = *std::move(made);
+  }
   RocksDbStateEngineOptions engine_options = options_.engine;
-  engine_options.path = opened->path + "/db";
+  engine_options.path = opened->database.path();
   engine_options.create = create;
   absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> engine =
       RocksDbStateEngine::Open(std::move(engine_options));
   if (!engine.ok()) return engine.status();
   opened->engine = *std::move(engine);
-  absl::StatusOr<std::unique_ptr<FileBlobStore>> blobs = FileBlobStore::Open(opened->path + "/index");
+  absl::StatusOr<std::unique_ptr<FileBlobStore>> blobs = FileBlobStore::Open(opened->index.path());
   if (!blobs.ok()) return blobs.status();
   opened->blobs = *std::move(blobs);
   absl::StatusOr<std::unique_ptr<Store>> store = Store::Open(
@@ -103,8 +137,8 @@ absl::StatusOr<std::unique_ptr<RocksDbStateKeeper::Opened>> RocksDbStateKeeper::
   if (!store.ok()) return store.status();
   opened->store = *std::move(store);
   // Before any log may name it.
-  absl::Status status = SyncDirectory(env(), opened->path);
-  if (status.ok()) status = SyncDirectory(env(), options_.data_dir);
+  absl::Status status = SyncDirectory(env(), directory.path());
+  if (status.ok()) status = SyncDirectory(env(), options_.data_dir.path());
   if (!status.ok()) return status;
   return opened;
 }
@@ -190,12 +224,11 @@ void RocksDbStateKeeper::Receive(const SnapshotManifest& manifest, Began done) {
 
 void RocksDbStateKeeper::Load(std::shared_ptr<SnapshotSink> sink, Loaded done) {
   DropLoaded();
-  const std::string directory = absl::StrCat("state.", ++newest_directory_);
-  worker_.Post([this, alive = std::weak_ptr<bool>(alive_), load = loads_, directory,
+  worker_.Post([this, alive = std::weak_ptr<bool>(alive_), load = loads_,
                 sink = std::static_pointer_cast<FileSnapshotSink>(std::move(sink)),
                 done = std::move(done)]() mutable {
+    const std::string directory = NextDirectory();
     absl::StatusOr<std::unique_ptr<Opened>> opened = OpenReceived(sink.get(), directory);
-    if (!opened.ok()) RemoveNow(env(), PathOf(directory));
     options_.engine.post(
         [this, alive, load, directory, opened = std::move(opened), done = std::move(done)]() mutable {
           if (alive.expired()) return;
@@ -213,22 +246,18 @@ void RocksDbStateKeeper::Load(std::shared_ptr<SnapshotSink> sink, Loaded done) {
 }
 
 absl::StatusOr<std::unique_ptr<RocksDbStateKeeper::Opened>> RocksDbStateKeeper::OpenReceived(
-    FileSnapshotSink* sink, const std::string& directory) {
-  const std::string database = PathOf(directory) + "/db";
-  RemoveNow(env(), PathOf(directory));
-  absl::Status status = sink->Finish();
-  if (status.ok()) status = MakeDirectory(env(), PathOf(directory));
-  if (status.ok()) status = MakeDirectory(env(), database);
-  for (size_t i = 0; i < sink->manifest().files.size(); ++i) {
-    if (!status.ok()) return status;
-    status = LinkOrCopy(env(), sink->PathOf(i), database + "/" + sink->manifest().files[i].name);
+    FileSnapshotSink* sink, const std::string& name) {
+  const absl::StatusOr<HeldDirectory> directory = MakeAndHold(env(), options_.data_dir, name);
+  if (!directory.ok()) return directory.status();
+  absl::Status status = LinkReceived(env(), sink, directory->path() + "/db");
+  if (status.ok()) {
+    absl::StatusOr<std::unique_ptr<Opened>> opened = OpenState(name, *directory, /*create=*/false);
+    status = opened.ok() ? CheckLoaded(*(*opened)->store, sink->manifest()) : opened.status();
+    if (status.ok()) return opened;
   }
-  if (status.ok()) status = SyncDirectory(env(), database);
-  if (!status.ok()) return status;
-  absl::StatusOr<std::unique_ptr<Opened>> opened = OpenState(directory, /*create=*/false);
-  if (!opened.ok()) return opened.status();
-  if (status = CheckLoaded(*(*opened)->store, sink->manifest()); !status.ok()) return status;
-  return opened;
+  RemoveNow(env(), directory->path());
+  env()->DeleteDir(PathOf(name)).PermitUncheckedError();
+  return status;
 }
 
 void RocksDbStateKeeper::Switch() {
@@ -266,9 +295,10 @@ void RocksDbStateKeeper::Close(std::unique_ptr<Opened> opened) {
       if (alive.expired()) return;
       opened->engine->Detach();
       worker_.Post([this, opened = std::move(opened)]() mutable {
-        std::string path = opened->path;
+        HeldDirectory directory = opened->directory;
+        std::string path = PathOf(opened->name);
         opened.reset();
-        remover_->Remove(std::move(path));
+        remover_->Remove(std::move(directory), std::move(path));
       });
     });
   });

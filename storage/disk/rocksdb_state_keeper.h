@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "common/held_directory.h"
 #include "common/worker_pool.h"
 #include "rocksdb/env.h"
 #include "storage/disk/directory_remover.h"
@@ -33,7 +34,7 @@
 namespace cairn::storage {
 
 struct RocksDbStateKeeperOptions {
-  std::string data_dir;
+  HeldDirectory data_dir;
   StoreOptions store;
   // `path` and `create` are filled in; `env` and `post` are the keeper's too.
   RocksDbStateEngineOptions engine;
@@ -59,11 +60,17 @@ class RocksDbStateKeeper : public StateKeeper {
 
   // Runs `work` off the loop, and then `done` on it. The current engine stays open until then.
   void UseEngine(std::function<void(const RocksDbStateEngine&)> work, absl::AnyInvocable<void()> done);
+  // Both are valid until the next Switch().
+  const RocksDbStateEngine& engine() const { return *current_->engine; }
+  const HeldDirectory& held_database() const { return current_->database; }
 
  private:
   // A state directory in use.
   struct Opened {
-    std::string path;
+    std::string name;
+    HeldDirectory directory;
+    HeldDirectory database;
+    HeldDirectory index;
     std::unique_ptr<RocksDbStateEngine> engine;
     std::unique_ptr<FileBlobStore> blobs;
     std::unique_ptr<Store> store;
@@ -72,15 +79,19 @@ class RocksDbStateKeeper : public StateKeeper {
 
   explicit RocksDbStateKeeper(RocksDbStateKeeperOptions options);
 
-  std::string PathOf(const std::string& directory) const { return options_.data_dir + "/" + directory; }
+  std::string PathOf(const std::string& directory) const {
+    return options_.data_dir.path() + "/" + directory;
+  }
   rocksdb::Env* env() const;
   void StartTaking();
   void Close(std::unique_ptr<Opened> opened);
 
   // Any thread, blocking.
-  absl::StatusOr<std::unique_ptr<Opened>> OpenState(const std::string& directory, bool create) const;
+  absl::StatusOr<std::unique_ptr<Opened>> OpenState(const std::string& name, const HeldDirectory& directory,
+                                                    bool create) const;
+  std::string NextDirectory();
   absl::StatusOr<std::shared_ptr<SnapshotSource>> Copy(const RocksDbStateEngine& engine, uint64_t id);
-  absl::StatusOr<std::unique_ptr<Opened>> OpenReceived(FileSnapshotSink* sink, const std::string& directory);
+  absl::StatusOr<std::unique_ptr<Opened>> OpenReceived(FileSnapshotSink* sink, const std::string& name);
 
   const RocksDbStateKeeperOptions options_;
   const std::shared_ptr<DirectoryRemover> remover_;
@@ -88,7 +99,6 @@ class RocksDbStateKeeper : public StateKeeper {
   // The core loop's.
   std::unique_ptr<Opened> current_;
   std::unique_ptr<Opened> loaded_;
-  uint64_t newest_directory_ = 0;  // the number in its name
   uint64_t loads_ = 0;             // counts Load and DropLoaded: what comes late is dropped
   std::vector<Taken> waiting_;     // for the next snapshot
   std::vector<Taken> callers_;     // of the one that is being taken: never the worker's, they may hold a call
@@ -98,6 +108,7 @@ class RocksDbStateKeeper : public StateKeeper {
 
   std::atomic<bool> ending_{false};
   ChecksumCache checksums_;  // the worker's
+  uint64_t newest_directory_ = 0;  // the worker's: the number in its name
   WorkerPool worker_;        // last: its work uses the rest
 };
 

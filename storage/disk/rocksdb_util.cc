@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
+#include "common/held_directory.h"
 #include "rocksdb/perf_level.h"
 #include "storage/disk/gradual_delete.h"
 
@@ -25,7 +26,7 @@ class NoLog : public rocksdb::Logger {
 
 absl::Status FromRocksDb(const rocksdb::Status& status, std::string_view doing) {
   if (status.ok()) return absl::OkStatus();
-  const std::string message = absl::StrCat(ToAbsl(doing), ": ", status.ToString());
+  const std::string message = WithRealPaths(absl::StrCat(ToAbsl(doing), ": ", status.ToString()));
   if (status.IsNotFound()) return absl::NotFoundError(message);
   if (status.IsNoSpace()) return absl::ResourceExhaustedError(message);
   if (status.IsIncomplete() || status.IsBusy() || status.IsTimedOut() || status.IsTryAgain()) {
@@ -92,7 +93,7 @@ absl::Status CheckFormat(rocksdb::DB* db, std::string_view path, uint32_t newest
   if (!read.ok() && !read.IsNotFound()) return FromRocksDb(read, "reading the format stamp");
   uint32_t format = 0;
   if (!absl::SimpleAtoi(text, &format) || format == 0) {
-    return absl::DataLossError(absl::StrCat(ToAbsl(path),
+    return absl::DataLossError(absl::StrCat(WithRealPaths(ToAbsl(path)),
                                             ": the database has no valid format stamp (found \"", text,
                                             "\"): it is damaged or not cairn's; replace this member (cairn "
                                             "member replace)"));
@@ -109,9 +110,9 @@ absl::Status SyncDirectory(rocksdb::Env* env, const std::string& path) {
 }
 
 absl::Status NewerFormatError(std::string_view path, uint64_t found, uint64_t newest_known) {
-  return absl::FailedPreconditionError(absl::StrCat(ToAbsl(path), " was written by a newer version: format ",
-                                                    found, ", this cairnd reads up to ", newest_known,
-                                                    ": start the newer cairnd on it"));
+  return absl::FailedPreconditionError(
+      absl::StrCat(WithRealPaths(ToAbsl(path)), " was written by a newer version: format ", found,
+                   ", this cairnd reads up to ", newest_known, ": start the newer cairnd on it"));
 }
 
 }  // namespace cairn::storage

@@ -104,8 +104,8 @@ absl::StatusOr<FileDescriptor> LockBackupFolder(const std::string& folder) {
   if (!lock.valid()) return ErrnoStatus(errno, "opening", path);
   if (flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
   if (errno != EWOULDBLOCK) return ErrnoStatus(errno, "locking", path);
-  return absl::FailedPreconditionError(
-      absl::StrCat("another cairn backup run is writing to ", folder, ": stop that process first"));
+  return absl::FailedPreconditionError(absl::StrCat("another cairn backup run is writing to ",
+                                                    WithRealPaths(folder), ": stop that process first"));
 }
 
 absl::StatusOr<uint64_t> ReadOrChooseBackupId(const std::string& folder) {
@@ -125,7 +125,7 @@ absl::StatusOr<uint64_t> ReadBackupId(const std::string& folder) {
   if (!text.ok()) return text.status();
   if (uint64_t id = 0; absl::SimpleHexAtoi(*text, &id) && id != 0) return id;
   return absl::DataLossError(
-      absl::StrCat(path, " holds no id: remove the file, and the backup gets a new id"));
+      absl::StrCat(WithRealPaths(path), " holds no id: remove the file, and the backup gets a new id"));
 }
 
 std::string BackupIdPath(const std::string& folder) { return folder + kBackupIdFile; }
@@ -191,8 +191,9 @@ absl::StatusOr<BackupFolder> BackupFolder::Open(const std::string& path, bool cr
     if (absl::Status status = SyncDirectory(path + "/.."); !status.ok()) return status;
   }
   if (error) return ErrnoStatus(error.value(), "making", path);
-  std::string folder = std::filesystem::canonical(path, error).string();
-  if (error) return ErrnoStatus(error.value(), "looking for", path);
+  HeldDirectory held(std::filesystem::canonical(path, error));
+  if (!held.valid()) return ErrnoStatus(error ? error.value() : errno, "looking for", path);
+  const std::string folder = held.path();
   if (!create && access((folder + kBackupIdFile).c_str(), F_OK) != 0)
     return ErrnoStatus(errno, "looking for", folder + kBackupIdFile);
   absl::StatusOr<FileDescriptor> lock = LockBackupFolder(folder);
@@ -204,23 +205,23 @@ absl::StatusOr<BackupFolder> BackupFolder::Open(const std::string& path, bool cr
   }
   const absl::StatusOr<uint64_t> id = ReadOrChooseBackupId(folder);
   if (!id.ok()) return id.status();
-  return BackupFolder(std::move(folder), *id, *std::move(lock));
+  return BackupFolder(std::move(held), *id, *std::move(lock));
 }
 
 bool BackupFolder::IsStillHeld() const {
   struct stat held{};
   struct stat named{};
   // Another error may pass, for example when a network file system returns.
-  if (stat((path_ + kBackupLockFile).c_str(), &named) != 0) return errno != ENOENT;
+  if (stat((name() + kBackupLockFile).c_str(), &named) != 0) return errno != ENOENT;
   return fstat(lock_.get(), &held) == 0 && held.st_dev == named.st_dev && held.st_ino == named.st_ino;
 }
 
 absl::StatusOr<std::string> BackupFolder::AddChain() const {
-  const absl::StatusOr<std::vector<uint64_t>> numbers = ChainNumbers(path_);
+  const absl::StatusOr<std::vector<uint64_t>> numbers = ChainNumbers(path());
   if (!numbers.ok()) return numbers.status();
-  std::string chain = absl::StrCat(path_, "/", ChainName(numbers->empty() ? 1 : numbers->back() + 1));
+  std::string chain = absl::StrCat(path(), "/", ChainName(numbers->empty() ? 1 : numbers->back() + 1));
   if (mkdir(chain.c_str(), 0700) != 0) return ErrnoStatus(errno, "making", chain);
-  if (absl::Status status = SyncDirectory(path_); !status.ok()) {
+  if (absl::Status status = SyncDirectory(path()); !status.ok()) {
     rmdir(chain.c_str());
     return status;
   }

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/file.h"
+#include "common/held_directory.h"
 
 namespace cairn::storage {
 
@@ -70,7 +71,9 @@ class BackupFolder {
   // Creates a missing folder if `create` is set. FAILED_PRECONDITION: another process holds the folder.
   static absl::StatusOr<BackupFolder> Open(const std::string& path, bool create);
 
-  const std::string& path() const { return path_; }  // absolute
+  // As in HeldDirectory. The name is absolute.
+  const std::string& path() const { return folder_.path(); }
+  const std::string& name() const { return folder_.name(); }
   uint64_t id() const { return id_; }
   // False if the folder was removed, replaced or unmounted.
   bool IsStillHeld() const;
@@ -78,10 +81,10 @@ class BackupFolder {
   absl::StatusOr<std::string> AddChain() const;
 
  private:
-  BackupFolder(std::string path, uint64_t id, FileDescriptor lock)
-      : path_(std::move(path)), id_(id), lock_(std::move(lock)) {}
+  BackupFolder(HeldDirectory folder, uint64_t id, FileDescriptor lock)
+      : folder_(std::move(folder)), id_(id), lock_(std::move(lock)) {}
 
-  std::string path_;
+  HeldDirectory folder_;
   uint64_t id_;
   FileDescriptor lock_;
 };

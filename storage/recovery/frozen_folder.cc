@@ -57,7 +57,7 @@ absl::StatusOr<bool> LinkFolder(const std::string& folder, const std::string& vi
   std::filesystem::remove_all(view, error);
   if (error) {
     return absl::FailedPreconditionError(
-        absl::StrCat("cannot remove ", view, ": ", error.message(),
+        absl::StrCat("cannot remove ", WithRealPaths(view), ": ", error.message(),
                      ". An interrupted copy has left it: delete it as its owner"));
   }
   if (mkdir(view.c_str(), 0700) != 0) return ErrnoStatus(errno, "making", view);
@@ -76,8 +76,10 @@ absl::StatusOr<bool> LinkFolder(const std::string& folder, const std::string& vi
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<FrozenFolder>> FrozenFolder::Make(const std::string& folder) {
+  const HeldDirectory held(folder);
+  if (!held.valid() && errno != ENOENT) return ErrnoStatus(errno, "opening", folder);
   // A new lock file would belong to root after one copy by hand, and the backup's user could not open it.
-  const std::string lock_path = BackupIdPath(folder);
+  const std::string lock_path = BackupIdPath(held.path());
   // Child processes inherit the lock. If this process is killed, the view then stays until they have read it.
   FileDescriptor lock(open(lock_path.c_str(), O_RDWR));
   if (!lock.valid() && errno == ENOENT) {
@@ -90,16 +92,13 @@ absl::StatusOr<std::unique_ptr<FrozenFolder>> FrozenFolder::Make(const std::stri
     return absl::FailedPreconditionError(
         absl::StrCat("another cairn backup copy is reading ", folder, ": wait until it has ended"));
   }
-  const absl::StatusOr<uint64_t> id = ReadBackupId(folder);
+  const absl::StatusOr<uint64_t> id = ReadBackupId(held.path());
   if (!id.ok()) return id.status();
-  std::error_code error;
-  const std::string absolute = std::filesystem::canonical(folder, error).string();
-  if (error) return ErrnoStatus(error.value(), "looking for", folder);
 
-  std::unique_ptr<FrozenFolder> frozen(new FrozenFolder(absolute + "/outgoing", *id, std::move(lock)));
+  std::unique_ptr<FrozenFolder> frozen(new FrozenFolder(held, *id, std::move(lock)));
   // A gap that remains is in the folder itself. The other periods are still worth a copy.
   for (int attempt = 0; attempt < kMostFreezeAttempts; ++attempt) {
-    const absl::StatusOr<bool> is_whole = LinkFolder(absolute, frozen->path());
+    const absl::StatusOr<bool> is_whole = LinkFolder(held.path(), frozen->path());
     if (!is_whole.ok()) return is_whole.status();
     if (*is_whole) break;
   }

@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/file.h"
+#include "common/held_directory.h"
 
 namespace cairn::storage {
 
@@ -25,14 +26,16 @@ class FrozenFolder {
   // Removes the view.
   ~FrozenFolder();
 
-  const std::string& path() const { return path_; }  // absolute
+  const HeldDirectory& folder() const { return folder_; }
+  const std::string& path() const { return path_; }  // of the view, through folder()
   uint64_t backup_id() const { return backup_id_; }
 
  private:
-  FrozenFolder(std::string path, uint64_t backup_id, FileDescriptor lock)
-      : path_(std::move(path)), backup_id_(backup_id), lock_(std::move(lock)) {}
+  FrozenFolder(HeldDirectory folder, uint64_t backup_id, FileDescriptor lock)
+      : folder_(std::move(folder)), backup_id_(backup_id), lock_(std::move(lock)) {}
 
-  const std::string path_;
+  const HeldDirectory folder_;
+  const std::string path_ = folder_.path() + "/outgoing";
   const uint64_t backup_id_;
   const FileDescriptor lock_;
 };

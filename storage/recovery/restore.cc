@@ -22,7 +22,6 @@
 #include "absl/strings/str_cat.h"
 #include "storage/disk/file_blob_store.h"
 #include "storage/disk/file_util.h"
-#include "storage/disk/lost_files.h"
 #include "storage/disk/rocksdb_log_store.h"
 #include "storage/disk/rocksdb_state_engine.h"
 #include "storage/disk/snapshot_meta.h"
@@ -216,12 +215,16 @@ absl::StatusOr<NewCluster> Plan(const RestorePlan& plan, uint64_t seed) {
 // parts without it.
 constexpr const char* kParts[] = {"LOCK", "raft", kFirstState, "identity"};
 
-// Where the directory is built: in it if it is there already, since it may be a volume of its own, else
-// beside it with its name in front.
-std::string BuildingPath(const std::string& target) {
-  std::error_code error;
-  return absl::StrCat(target, fs::exists(target, error) ? "/" : ".", kRestoringDirectory);
-}
+// The directory to make. Its paths lead through `place`, so they keep their meaning during a long restore.
+struct RestoreTarget {
+  // The result is built in the directory if that exists, since it may be a volume of its own. Otherwise it is
+  // built beside the directory, with that name in front.
+  std::string BuildingPath() const { return absl::StrCat(path, exists ? "/" : ".", kRestoringDirectory); }
+
+  HeldDirectory place;  // the directory itself, or else the nearest one above it
+  std::string path;     // without a slash at its end
+  bool exists = false;
+};
 
 // Whether it holds nothing but what a new volume has, and what a restore that was cut short has left.
 bool IsFree(const fs::path& directory, std::error_code& error) {
@@ -234,14 +237,19 @@ bool IsFree(const fs::path& directory, std::error_code& error) {
   });
 }
 
-// The directory to make, absolute and without a slash at its end.
-absl::StatusOr<std::string> FindTarget(const std::string& data_dir) {
+absl::StatusOr<RestoreTarget> FindTarget(const std::string& data_dir) {
   std::error_code error;
   fs::path path = fs::absolute(data_dir, error);
   if (!error) path = fs::weakly_canonical(path, error);
   if (error) return ErrnoStatus(error.value(), "looking for", data_dir);
   if (!path.has_filename()) path = path.parent_path();
-  if (!fs::exists(path, error) || IsFree(path, error)) return path.string();
+  fs::path place = path;
+  while (!fs::exists(place, error) && place.has_relative_path()) place = place.parent_path();
+  RestoreTarget target{HeldDirectory(place), "", place == path};
+  if (!target.place.valid() && !target.exists) return ErrnoStatus(errno, "opening", place.string());
+  target.path = target.place.path();
+  if (!target.exists) absl::StrAppend(&target.path, "/", path.lexically_relative(place).string());
+  if (!target.exists || (target.place.valid() && IsFree(target.path, error))) return target;
   return absl::FailedPreconditionError(
       absl::StrCat(data_dir, " is not empty: restore into a directory that does not exist or is empty"));
 }
@@ -259,13 +267,12 @@ absl::Status RemoveParts(const std::string& data_dir) {
 
 // Before anything is built in a directory that is there: nobody else may read it, and what an earlier restore
 // had moved into it goes.
-absl::Status PrepareTarget(const std::string& target) {
-  std::error_code error;
-  if (!fs::exists(target, error)) return absl::OkStatus();
-  if (chmod(target.c_str(), 0700) != 0 && errno != EPERM) {
-    return ErrnoStatus(errno, "setting the mode of", target);
+absl::Status PrepareTarget(const RestoreTarget& target) {
+  if (!target.exists) return absl::OkStatus();
+  if (chmod(target.path.c_str(), 0700) != 0 && errno != EPERM) {
+    return ErrnoStatus(errno, "setting the mode of", target.path);
   }
-  return IsRestoreIncomplete(target) ? RemoveParts(target) : absl::OkStatus();
+  return IsRestoreIncomplete(target.path) ? RemoveParts(target.path) : absl::OkStatus();
 }
 
 // Root restores for the user that the member runs as: whoever owns `place`.
@@ -313,13 +320,18 @@ absl::Status MoveParts(const std::string& from, const std::string& to) {
 }
 
 // What was built becomes the member's directory.
-absl::Status Publish(ScratchDirectory* building, const std::string& data_dir) {
+absl::Status Publish(ScratchDirectory* building, const RestoreTarget& target) {
+  if (target.place.IsDisplaced()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(target.place.name(),
+                     " was moved or replaced during the restore, so nothing is restored: run it again"));
+  }
+  const std::string& data_dir = target.path;
   const std::string parent = fs::path(data_dir).parent_path().string();
-  const bool inside = fs::path(building->path()).parent_path() == data_dir;
-  absl::Status status = GiveToOwnerOf(inside ? data_dir : parent, building->path());
+  absl::Status status = GiveToOwnerOf(target.exists ? data_dir : parent, building->path());
   if (status.ok()) status = SyncFileSystemOf(building->path());
   if (!status.ok()) return status;
-  if (!inside) {
+  if (!target.exists) {
     // Fails where a member has begun there meanwhile.
     if (std::rename(building->path().c_str(), data_dir.c_str()) != 0) {
       return ErrnoStatus(errno, "renaming", building->path());
@@ -352,9 +364,9 @@ absl::Status MakeLog(const std::string& path, const StateMeta& state) {
   return AppendNow(log->get(), std::move(write));
 }
 
-// `building` holds state.1/ and nothing else; it becomes `data_dir`.
+// `building` holds state.1/ and nothing else; it becomes `target`.
 absl::StatusOr<Restored> FoundCluster(OpenedState state, const NewCluster& cluster, DataDir* directory,
-                                      ScratchDirectory* building, const std::string& data_dir) {
+                                      ScratchDirectory* building, const RestoreTarget& target) {
   Restored restored;
   restored.identity = cluster.identity;
   if (state.store != nullptr) {
@@ -376,7 +388,7 @@ absl::StatusOr<Restored> FoundCluster(OpenedState state, const NewCluster& clust
   if (status.ok()) status = SyncDirectory(directory->state_path(kFirstState));
   if (status.ok()) status = directory->FinishFirstStart();
   if (!status.ok()) return status;
-  if (status = Publish(building, data_dir); !status.ok()) return status;
+  if (status = Publish(building, target); !status.ok()) return status;
   return restored;
 }
 
@@ -417,7 +429,7 @@ absl::StatusOr<OpenedState> WriteImport(const EtcdImport& checked, bool keep_aut
   return state;
 }
 
-absl::StatusOr<Restored> RestoreEtcdSnapshot(const std::string& path, const std::string& target,
+absl::StatusOr<Restored> RestoreEtcdSnapshot(const std::string& path, const RestoreTarget& target,
                                              const RestorePlan& plan, const Progress& progress) {
   // The restore reads the file three times, and shows one bar.
   const auto pass = [&progress](uint64_t number) -> Progress {
@@ -441,7 +453,7 @@ absl::StatusOr<Restored> RestoreEtcdSnapshot(const std::string& path, const std:
   if (!cluster.ok()) return cluster.status();
 
   if (status = PrepareTarget(target); !status.ok()) return status;
-  ScratchDirectory building(BuildingPath(target));
+  ScratchDirectory building(target.BuildingPath());
   if (status = building.Make(); !status.ok()) return status;
   absl::StatusOr<std::unique_ptr<DataDir>> directory = DataDir::Open(building.path(), cluster->identity);
   if (!directory.ok()) return directory.status();
@@ -541,14 +553,14 @@ absl::StatusOr<BackupContents> InspectBackup(const std::string& path, const std:
 absl::StatusOr<Restored> RestoreBackup(const std::string& path, const std::string& data_dir,
                                        const RestorePlan& plan, const Progress& progress,
                                        const LogReplay* replay) {
-  const absl::StatusOr<std::string> target = FindTarget(data_dir);
+  const absl::StatusOr<RestoreTarget> target = FindTarget(data_dir);
   if (!target.ok()) return target.status();
   // First: a plan that is none says so before a long read. The seed follows below.
   absl::Status status = Plan(plan, 0).status();
   if (status.ok() && IsEtcdSnapshot(path)) return RestoreEtcdSnapshot(path, *target, plan, progress);
   if (status.ok()) status = PrepareTarget(*target);
   if (!status.ok()) return status;
-  ScratchDirectory building(BuildingPath(*target));
+  ScratchDirectory building(target->BuildingPath());
   if (status = building.Make(); !status.ok()) return status;
   const std::string files = building.path() + "/files";
   std::error_code error;
@@ -573,23 +585,20 @@ absl::StatusOr<Restored> RestoreBackup(const std::string& path, const std::strin
 
 absl::StatusOr<Restored> RestoreSurvivor(const std::string& old_data_dir, const std::string& data_dir,
                                          const RestorePlan& plan, const SurvivorProgress& progress) {
-  const absl::StatusOr<std::string> target = FindTarget(data_dir);
+  const absl::StatusOr<RestoreTarget> target = FindTarget(data_dir);
   if (!target.ok()) return target.status();
   absl::Status status = Plan(plan, 0).status();
   if (!status.ok()) return status;
-  const absl::StatusOr<std::optional<Identity>> old = PeekIdentity(old_data_dir);
-  if (!old.ok()) return old.status();
-  if (!old->has_value()) return absl::NotFoundError(absl::StrCat(old_data_dir, " holds no member's data"));
-  const absl::StatusOr<std::unique_ptr<DataDir>> locked = DataDir::Open(old_data_dir, **old);
+  const absl::StatusOr<std::unique_ptr<DataDir>> locked = DataDir::OpenUsed(old_data_dir);
   if (!locked.ok()) return locked.status();
 
   if (status = PrepareTarget(*target); !status.ok()) return status;
-  ScratchDirectory building(BuildingPath(*target));
+  ScratchDirectory building(target->BuildingPath());
   ScratchDirectory old_log(building.path() + "/old-log");
   status = building.Make();
   // Opening writes: on copies, so that the survivor stays as it is.
   uint64_t log_bytes = 0;
-  if (status.ok() && !IsFileGone((*locked)->raft_path())) {
+  if (status.ok() && (*locked)->held_log().valid()) {
     status = CopyDirectory((*locked)->raft_path(), old_log.path(), [&](uint64_t done, uint64_t total) {
       log_bytes = total;
       if (progress) progress("copying the log", done, total);
@@ -617,7 +626,7 @@ absl::StatusOr<Restored> RestoreSurvivor(const std::string& old_data_dir, const 
     if (!engine.ok()) return engine.status();
     const absl::StatusOr<StateMeta> meta = ReadSnapshotMeta(**engine);
     if (!meta.ok()) return meta.status();
-    seed = meta->state_hash ^ meta->index.value() ^ (*old)->incarnation_id;
+    seed = meta->state_hash ^ meta->index.value() ^ (*locked)->identity().incarnation_id;
   }
   const absl::StatusOr<NewCluster> cluster = Plan(plan, seed);
   if (!cluster.ok()) return cluster.status();

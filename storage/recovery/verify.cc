@@ -40,16 +40,6 @@ class NoCheckpoints : public BlobStore {
   static absl::Status NoSuchCheckpoint() { return absl::NotFoundError("verification reads no checkpoints"); }
 };
 
-absl::StatusOr<std::unique_ptr<DataDir>> Lock(const std::string& path) {
-  const absl::StatusOr<std::optional<Identity>> identity = PeekIdentity(path);
-  if (!identity.ok()) return identity.status();
-  if (!identity->has_value()) {
-    return absl::NotFoundError(
-        absl::StrCat(path, " holds no member's data, or its first start was cut short"));
-  }
-  return DataDir::Open(path, **identity);
-}
-
 absl::StatusOr<std::unique_ptr<RocksDbLogStore>> OpenLog(const DataDir& directory) {
   RocksDbLogStoreOptions options;
   options.path = directory.raft_path();
@@ -211,11 +201,11 @@ class Verifier {
     if (!status.ok()) Add(part, std::string(status.message()));
   }
 
-  void Add(const std::string& part, std::string what, bool fatal = true) {
+  void Add(const std::string& part, const std::string& what, bool fatal = true) {
     if (++found_[part] > kMaxFindings) {
       ++report_->suppressed;
     } else {
-      report_->findings.push_back({part, std::move(what), fatal});
+      report_->findings.push_back({part, WithRealPaths(what), fatal});
     }
   }
 
@@ -254,7 +244,7 @@ class Verifier {
 }  // namespace
 
 absl::StatusOr<VerifyReport> VerifyDataDir(const std::string& path, const VerifyProgress& progress) {
-  const absl::StatusOr<std::unique_ptr<DataDir>> directory = Lock(path);
+  const absl::StatusOr<std::unique_ptr<DataDir>> directory = DataDir::OpenUsed(path);
   VerifyReport report;
   Verifier verifier(&report, progress);
   if (absl::IsDataLoss(directory.status())) {
@@ -301,7 +291,7 @@ absl::StatusOr<VerifyReport> VerifyDataDir(const std::string& path, const Verify
 }
 
 absl::StatusOr<Survey> SurveyDataDir(const std::string& path) {
-  const absl::StatusOr<std::unique_ptr<DataDir>> directory = Lock(path);
+  const absl::StatusOr<std::unique_ptr<DataDir>> directory = DataDir::OpenUsed(path);
   if (!directory.ok()) return directory.status();
   const absl::StatusOr<SurvivorLog> left =
       OpenSurvivorLog(**directory, (*directory)->raft_path(), /*read_only=*/true);

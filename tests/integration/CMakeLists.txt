@@ -50,7 +50,7 @@ endforeach()
 set_property(TEST integration_manual_readme APPEND PROPERTY LABELS quick)
 set_property(TEST integration_cluster_newest_release integration_cluster_upgrade APPEND PROPERTY LABELS levels)
 set_tests_properties(integration_access_auth_differential integration_apis_etcd_habits integration_apis_json_gateway
-                     PROPERTIES FIXTURES_REQUIRED reference)
+                     integration_cluster_client_urls PROPERTIES FIXTURES_REQUIRED reference)
 # These mostly wait, for a minute or more, so they start early.
 set_tests_properties(integration_access_neighbours integration_cluster_upgrade integration_hostile_hostile_peer_port
                      integration_hostile_silent_clients integration_registry_health_checks
@@ -77,6 +77,8 @@ split_off(zookeeper test_import_of_debian.py LABELS packages)
 integration_test(storage_churn storage/test_churn.py TIMEOUT 2400 LABELS long)
 integration_test(storage_damage_long storage/test_damage.py TIMEOUT 1800 LABELS long
                  ENVIRONMENT CAIRN_DAMAGES=1000 CAIRN_FIRST_DAMAGE=100)
+integration_test(storage_operator_long storage/test_operator.py TIMEOUT 2400 LABELS long
+                 ENVIRONMENT CAIRN_OPERATOR_SEEDS=300)
 # etcd's snapshots again, with the etcd of tests/reference instead of the installed one.
 add_test(NAME reference_etcdutl COMMAND ${PROJECT_SOURCE_DIR}/tests/reference/build.py ${CMAKE_BINARY_DIR}/reference etcdutl)
 set_tests_properties(reference_etcdutl PROPERTIES FIXTURES_SETUP etcdutl FIXTURES_REQUIRED reference SKIP_RETURN_CODE 77

@@ -48,6 +48,8 @@ CASES = {
     "CairnMemoryFilling": values("cairn_memory_used_bytes", "70x30", "80x30", cairn_memory_limit_bytes="100x30"),
     "CairnDiskFilling": values("cairn_disk_free_bytes", "20x30", "5x30", cairn_disk_total_bytes="100x30"),
     "CairnDiskRefusesWrites": values("cairn_engine_refuses_writes", "0x30", "1x30"),
+    "CairnDirectoryDisplaced": values("cairn_data_directory_displaced", "0x19 1 0x10", "1x30"),
+    "CairnDataFileLost": values("cairn_data_file_lost", "0x19 1 0x10", "1x30"),
     "CairnCorruptMember": values('cairn_alarms{alarm="CORRUPT"}', "0x15 1x15", "1x30"),
     "CairnStatesDiffer": values("cairn_states_disputed", "0x30", "1x30"),
     "CairnBackupStopped": values("cairn_backup_last_report_age_seconds", "20x30", "0+60x30"),

@@ -17,6 +17,7 @@
 #include "client/terminal/runs.h"
 #include "client/terminal/stop_signals.h"
 #include "client/terminal/text.h"
+#include "common/held_directory.h"
 #include "storage/recovery/replaced_clusters.h"
 
 namespace cairn::client {
@@ -62,8 +63,8 @@ int RunContinuousBackup(Session& session, const BackupRunArguments& arguments) {
   stop = true;
   bases.join();
   reports.join();
-  if (!end.ok()) return session.Fail(end);
-  session.Note("the backup has stopped; if it will not run again, run cairn backup end " + folder->path());
+  if (!end.ok()) return session.Fail(WithRealPaths(end));
+  session.Note("the backup has stopped; if it will not run again, run cairn backup end " + folder->name());
   return kExitOk;
 }
 
@@ -102,9 +103,10 @@ int EndContinuousBackup(Session& session, const BackupEndArguments& arguments) {
 }
 
 int ForgetReplacedClusters(Session& session, const BackupForgetArguments& arguments) {
+  const HeldDirectory folder(arguments.folder);
   const absl::StatusOr<std::vector<storage::ReplacedCluster>> clusters =
-      storage::ListReplacedClusters(arguments.folder);
-  if (!clusters.ok()) return session.Fail(clusters.status());
+      storage::ListReplacedClusters(folder.path());
+  if (!clusters.ok()) return session.Fail(WithRealPaths(clusters.status()));
   std::vector<std::string> times;
   for (const storage::ReplacedCluster& cluster : *clusters)
     times.push_back(storage::FormatMoment(cluster.last_time));

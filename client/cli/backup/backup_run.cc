@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "client/error.h"
+#include "common/held_directory.h"
 #include "storage/disk/file_util.h"
 
 namespace cairn::client {
@@ -27,7 +28,7 @@ std::unique_ptr<Client> BackupRun::NewClient() const {
 
 void BackupRun::Note(const std::string& text) {
   const std::lock_guard lock(output_mutex_);
-  session_.Note(text);
+  session_.Note(WithRealPaths(text));
 }
 
 // A signal handler cannot wake a thread, so the thread looks at the flag.

@@ -108,12 +108,14 @@ class BackupCopier {
     if (!newest.ok()) {
       return absl::FailedPreconditionError(
           absl::StrCat("nothing is copied, because the newest state in ", folder_, " cannot be restored: ",
-                       absl::StrReplaceAll(newest.status().message(), {{(*frozen)->path(), folder_}}),
+                       absl::StrReplaceAll(WithRealPaths(newest.status().message()),
+                                           {{WithRealPaths((*frozen)->path()), folder_}}),
                        ". Read the output of cairn backup run, and restart it if a file is damaged"));
     }
     const BackupCopy state = {"", (*frozen)->backup_id(), newest->cluster_id, newest->moment.revision,
                               newest->moment.time};
-    if (absl::Status opened = repository_.Open(past_); !opened.ok()) return Reported(opened);
+    if (absl::Status opened = repository_.Open((*frozen)->folder(), past_); !opened.ok())
+      return Reported(opened);
     if (StoredCopyOf(state) != nullptr) {
       return absl::FailedPreconditionError(
           absl::StrCat(folder_, " has nothing newer than its copy of ", storage::FormatMoment(state.until),
@@ -202,7 +204,7 @@ class BackupCopier {
   const absl::Duration keep_;
   const absl::Duration warn_after_;
   const bool reads_data_;
-  CopyRepository repository_{session_, restic_, folder_};
+  CopyRepository repository_{session_, restic_};
   RepositoryPast past_;
   bool was_new_ = false;  // The cluster has said that the repository never had a copy.
   bool has_uploaded_ = false;

@@ -102,7 +102,7 @@ class ChainWriter {
     while (has_pending()) {
       if (!run_.folder().IsStillHeld()) {
         return absl::FailedPreconditionError(
-            absl::StrCat(run_.folder().path(),
+            absl::StrCat(run_.folder().name(),
                          " was removed or replaced: put the folder back, and start the backup again"));
       }
       absl::Status status = Write();
@@ -298,7 +298,7 @@ class LogCopier {
     trouble_.Set(absl::OkStatus());
     if (std::exchange(followed_cluster_, message.end().cluster_id()) == message.end().cluster_id()) return;
     run_.Note(absl::StrCat("following cluster ", FormatId(followed_cluster_), " at ", endpoint.address(),
-                           " into ", run_.folder().path()));
+                           " into ", run_.folder().name()));
   }
 
   BackupRun& run_;

@@ -31,12 +31,6 @@ absl::Status ReadWith(const Restic& restic, std::vector<std::string> arguments) 
 
 }  // namespace
 
-CopyRepository::CopyRepository(Session& session, const Restic& restic, const std::string& folder)
-    : session_(session),
-      restic_(restic),
-      copied_mark_(RepositoryMark(folder, "copied", restic.repository())),
-      damaged_mark_(RepositoryMark(folder, "damaged", restic.repository())) {}
-
 bool CopyRepository::was_damaged() const { return is_damaged_ || HasRepositoryMark(damaged_mark_); }
 
 // The cluster has a second record, so a failure here does not stop the copy.
@@ -45,7 +39,7 @@ void CopyRepository::SetMark(const std::string& path) {
   const FileDescriptor file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (file.valid() && SyncDirectoryOf(path)) return;
   const int error = errno;
-  session_.Note(std::string(absl::ErrnoToStatus(error, "cannot create " + path).message()));
+  session_.Note(std::string(absl::ErrnoToStatus(error, "cannot create " + WithRealPaths(path)).message()));
 }
 
 absl::Status CopyRepository::List() {
@@ -58,7 +52,10 @@ absl::Status CopyRepository::List() {
   return absl::OkStatus();
 }
 
-absl::Status CopyRepository::Open(const RepositoryPast& past) {
+absl::Status CopyRepository::Open(const HeldDirectory& folder, const RepositoryPast& past) {
+  folder_ = folder;
+  copied_mark_ = RepositoryMark(folder.path(), "copied", restic_.repository());
+  damaged_mark_ = RepositoryMark(folder.path(), "damaged", restic_.repository());
   is_damaged_ = past.is_damaged;
   if (absl::Status listed = List(); !listed.ok())
     return !absl::IsCancelled(listed) && restic_.SeemsAbsent(listed) ? Create(past) : listed;

@@ -15,6 +15,7 @@
 #include "client/cli/backup/copies.h"
 #include "client/cli/backup/restic.h"
 #include "client/terminal/session.h"
+#include "common/held_directory.h"
 
 namespace cairn::client {
 
@@ -28,12 +29,12 @@ struct RepositoryPast {
 
 class CopyRepository {
  public:
-  // `folder` is the backup's. The references outlive this object.
-  CopyRepository(Session& session, const Restic& restic, const std::string& folder);
+  // The references outlive this object.
+  CopyRepository(Session& session, const Restic& restic) : session_(session), restic_(restic) {}
 
-  // Lists the copies. Creates an absent repository only if neither the folder nor the cluster knows of a
-  // copy.
-  absl::Status Open(const RepositoryPast& past);
+  // Comes first in each round, and lists the copies. Creates an absent repository only if neither the
+  // backup's folder nor the cluster knows of a copy.
+  absl::Status Open(const HeldDirectory& folder, const RepositoryPast& past);
   absl::Status List();
   const std::vector<BackupCopy>& copies() const { return copies_; }
 
@@ -52,8 +53,9 @@ class CopyRepository {
 
   Session& session_;
   const Restic& restic_;
-  const std::string copied_mark_;
-  const std::string damaged_mark_;
+  HeldDirectory folder_;  // The two marks lie in it.
+  std::string copied_mark_;
+  std::string damaged_mark_;
   bool is_damaged_ = false;         // by the cluster's record
   std::vector<BackupCopy> copies_;  // as last listed
 };

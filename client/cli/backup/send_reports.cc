@@ -56,7 +56,7 @@ void SendReports(BackupRun& run, absl::Duration warn_after) {
   const std::unique_ptr<Client> client = run.NewClient();
   v1::ReportBackupRequest request;
   request.set_id(run.folder().id());
-  request.set_place(PlaceOfBackup(run.folder().path()));
+  request.set_place(PlaceOfBackup(run.folder().name()));
   request.set_warn_after_s(absl::ToInt64Seconds(warn_after));
   Trouble trouble(run, "report to cairn doctor");
   absl::Duration reported = -absl::InfiniteDuration();

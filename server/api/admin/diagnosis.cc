@@ -184,7 +184,8 @@ void Findings::JudgeProgress() {
   bool all_well = true;
   const uint64_t unapplied = status.committed_index.value() - status.applied_index.value();
   const std::string mend_disk =
-      "check its disk, which may be full or hang; if it stays so, stop or replace the member";
+      "check its disk, which may be full or hang, and its log; if it stays so beside a healthy majority, "
+      "stop or replace the member";
   if (status.stands_still) {
     all_well = false;
     Add(Finding::CRITICAL, "stall", measured_.self, "this member stands still: its disk takes no writes",

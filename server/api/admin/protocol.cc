@@ -41,7 +41,7 @@ using MissingBackup = std::function<std::optional<v1::Finding>()>;
 
 MissingBackup WatchForMissingBackup(const ApiContext& context) {
   struct stat identity = {};  // A member writes this file once.
-  const bool exists = stat((context.options.data_dir + "/identity").c_str(), &identity) == 0;
+  const bool exists = stat((context.options.opened_dir.path() + "/identity").c_str(), &identity) == 0;
   return [&context, made_at = exists ? absl::FromTimeT(identity.st_mtime) : absl::Now()] {
     return JudgeMissingBackup(context.kernel, context.member, made_at, absl::Now());
   };
@@ -92,7 +92,7 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .random = &context.random,
                            .syncs = &context.syncs,
                            .name = context.options.name,
-                           .data_dir = context.options.data_dir,
+                           .data_dir = context.options.opened_dir.path(),
                            .election_timeout = context.options.election_timeout,
                            .security = context.security,
                            .registry = &context.registry,

@@ -29,6 +29,8 @@ struct SlowRequest {
   GrpcCode code = GrpcCode::kOk;
 };
 
+class WriteHolds;
+
 struct EtcdDoorOptions {
   // Picks the ids of leases. Must be set and outlive the server's handlers.
   Random* random = nullptr;
@@ -51,6 +53,7 @@ struct EtcdDoorOptions {
   absl::Duration snapshot_stall_timeout = absl::Minutes(1);
 
   std::function<void()> on_snapshot_sent;  // may be unset
+  WriteHolds* holds = nullptr;             // may be unset
 
   // Called for each unary call that took longer; not at all when unset.
   absl::Duration slow_request_threshold = absl::Milliseconds(300);

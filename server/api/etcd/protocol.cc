@@ -43,6 +43,7 @@ void RecordSnapshot(Kernel& kernel, const Caller& member) {
 EtcdDoorOptions EtcdOptionsOf(const ApiContext& context) {
   EtcdDoorOptions etcd;
   etcd.random = &context.random;
+  etcd.holds = &context.holds;
   etcd.max_request_bytes = context.options.max_request_bytes;
   etcd.election_timeout = context.options.election_timeout;
   etcd.slow_request_threshold = context.options.slow_request_threshold;

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/etcd/rpc.pb.h"
+#include "server/core/kernel/write_holds.h"
 #include "server/loop/ports.h"
 #include "storage/recovery/backup_file.h"
 #include "storage/recovery/etcd_export.h"
@@ -73,15 +74,15 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
 
   void Start() {
     if (std::exchange(started_, true)) return;
-    busy_ = true;
-    door_->kernel().TakeSnapshot(
-        call_->caller(),
-        [self = shared_from_this()](absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> source) {
-          self->busy_ = false;
-          if (self->closed_) return self->LetGo();
-          if (!source.ok()) return self->Fail(source.status());
-          self->Begin(*std::move(source));
-        });
+    WriteHolds* const holds = door_->options().holds;
+    if (holds == nullptr || !holds->is_held()) return Take();
+    // A regular backup must not stay at the moment at which this member's hold began.
+    holds->AskIfRescueIsNeeded([self = shared_from_this()](bool is_needed) {
+      if (self->closed_) return;
+      if (is_needed) return self->Take();
+      self->Fail(absl::UnavailableError(
+          "cairn: this member stores no writes, so its data is old: take the snapshot from another member"));
+    });
   }
 
   void OnWritable() { SendPart(); }
@@ -100,6 +101,18 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   }
 
  private:
+  void Take() {
+    busy_ = true;
+    door_->kernel().TakeSnapshot(
+        call_->caller(),
+        [self = shared_from_this()](absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> source) {
+          self->busy_ = false;
+          if (self->closed_) return self->LetGo();
+          if (!source.ok()) return self->Fail(source.status());
+          self->Begin(*std::move(source));
+        });
+  }
+
   void Begin(std::shared_ptr<storage::SnapshotSource> source) {
     const bool level_allows = source->manifest().level >= storage::Level::kEtcdSnapshots;
     if (form_ == SnapshotForm::kEtcd && !level_allows) {

@@ -25,7 +25,7 @@ std::unique_ptr<Api> StartMetrics(const ApiContext& context, Listeners& listener
                      .rpc = &listeners.grpc(),
                      .syncs = &context.syncs,
                      .health = RegisterHealth(*client, context.kernel),
-                     .data_dir = context.options.data_dir,
+                     .data_dir = context.options.opened_dir.path(),
                      .http = [&listeners] { return listeners.HttpServers(); },
                      .more = {context.add_metrics}});
   for (HttpRouter* router : {registry, own}) RegisterHealth(*router, context.kernel);

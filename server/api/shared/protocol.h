@@ -27,6 +27,7 @@ class MemberQueries;
 class Registry;
 class Upgrades;
 class UsageTable;
+class WriteHolds;
 struct SecurityState;
 struct SyncStats;
 
@@ -62,6 +63,7 @@ struct ApiContext {
   // Only the APIs that describe the member itself need these fields.
   MemberQueries& queries;
   Upgrades& upgrades;
+  WriteHolds& holds;
   const SyncStats& syncs;
   std::function<SecurityState()> security;
   std::function<void(MetricFamilies*)> add_metrics;  // of the services and of all protocols

@@ -9,13 +9,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/held_directory.h"
 #include "server/core/guard/volume.h"
 
 namespace cairn::server {
 namespace {
 
 absl::Status Failed(const std::string& what, int error) {
-  const std::string text = absl::StrCat(what, ": ", std::system_category().message(error));
+  const std::string text = absl::StrCat(WithRealPaths(what), ": ", std::system_category().message(error));
   return error == ENOSPC || error == EDQUOT ? absl::ResourceExhaustedError(text) : absl::UnknownError(text);
 }
 

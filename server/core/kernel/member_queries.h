@@ -43,6 +43,7 @@ enum class QueryKind : uint32_t {
   kRunCheck = 19,        // an internal.RemoteRun; "1" if kCheckResult will follow
   kCheckResult = 20,     // an internal.RemoteRun; nothing
   kConfigFetchers = 21,  // a cairn.v1.Rollout; an internal.ConfigTotals with only `fetchers`
+  kWriteHold = 22,       // nothing; a cairn.v1.Finding while the member holds its writes, or else nothing
 };
 
 // The status payload of an answer from a member that does not know the kind, as older builds do.

@@ -183,6 +183,13 @@ ClientError Gatekeeper::ReadToken(std::string_view token, const Route& route, bo
   std::string digest = DigestOfToken(token);
   const internal::TokenRecord* record = table.FindToken(digest);
   if (record == nullptr) {
+    if (const Logins::RescueToken* rescue = logins_.FindRescueToken(digest)) {
+      login->user = rescue->user;
+      login->credentials = rescue->credentials;
+      login->kind = LoginKind::kSessionToken;
+      StartRenewalRound();
+      return ClientError::kOk;
+    }
     // As in Ignores(). The client of an expired session token must learn that it has to log in again.
     const bool is_foreign = route.is_http && table.is_open() && IndexOfToken(token) == 0;
     return is_foreign ? ClientError::kOk : ClientError::kInvalidAuthToken;
@@ -326,10 +333,14 @@ Refusal Gatekeeper::RefusalOf(const Caller& caller) const {
   return caller.call_rights() == nullptr ? Refusal() : caller.call_rights()->refusal;
 }
 
-// Each round invalidates the logins that connections keep. The hot path therefore needs no clock.
 void Gatekeeper::Renew(int64_t lease) {
   if (!renewed_.insert(lease).second) return;
   kernel_.LeaseKeepAlive(MemberKernel::own(), storage::LeaseId(lease), [](const LeaseTime&) {});
+  StartRenewalRound();
+}
+
+// Each round invalidates the logins that connections keep. The hot path therefore needs no clock.
+void Gatekeeper::StartRenewalRound() {
   if (round_timer_ != nullptr) return;
   round_timer_ = kernel_.loop().After(token_ttl_ / 3, [this] {
     renewed_.clear();

@@ -67,6 +67,7 @@ class Gatekeeper final : public Gate {
   ClientError ApplyRule(const Origin& origin, const Caller& caller, bool is_final);
   static ClientError ApplyLimits(Origin& origin, const Route& route, Attempt attempt);
   void Renew(int64_t lease);
+  void StartRenewalRound();
 
   MemberKernel& kernel_;
   Rights& rights_;

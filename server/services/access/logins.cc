@@ -30,6 +30,7 @@ struct Logins::Attempt {
   uint64_t credentials = 0;
   std::string proof = {};
   bool matches = false;
+  bool is_rescue = false;
   bool was_hashed = false;
   bool was_blocked = false;  // The hash was skipped, because too many logins have failed meanwhile.
   bool is_counted = false;   // as FailedLogins::AddGuess() says
@@ -78,6 +79,13 @@ void Logins::AwaitCurrentUsers(const AttemptPtr& attempt) {
                                            ProofOf(attempt->request.password, ""), kernel_.loop().Now());
   const auto is_on_its_own = [this, attempt] { return !attempt->request.needs_quorum && !kernel_.leader(); };
   if (is_on_its_own()) return CheckPassword(attempt);
+  if (holds_.is_held()) {
+    return holds_.AskIfRescueIsNeeded(lifetime_.Guard([this, attempt](bool is_needed) {
+      attempt->is_rescue = is_needed;
+      // Clients of all releases send a call elsewhere after this error.
+      is_needed ? CheckPassword(attempt) : Finish(*attempt, ClientError::kTimeoutWaitApplied);
+    }));
+  }
   kernel_.LinearizableBarrier(
       MemberKernel::own(), lifetime_.Guard([this, attempt, is_on_its_own](ClientError error) {
         error == ClientError::kOk || is_on_its_own() ? CheckPassword(attempt) : Finish(*attempt, error);
@@ -171,6 +179,7 @@ void Logins::OnPasswordChecked(const AttemptPtr& attempt) {
   Remembered& remembered = remembered_[attempt->request.user];
   remembered.proof = attempt->proof;
   if (!attempt->request.wants_token) return Finish(*attempt, ClientError::kOk);
+  if (attempt->is_rescue) return Finish(*attempt, ClientError::kOk, RescueTokenOf(*attempt));
   // The lease lasts a third longer than a token, so a shared token still has its whole lifetime.
   const bool is_recent =
       kernel_.loop().Now() - remembered.token_made_at < std::min(kShareTokenFor, options_.token_ttl / 3);
@@ -198,6 +207,28 @@ void Logins::ProposeToken(const AttemptPtr& attempt) {
         remembered.token_made_at = began;
         Finish(*attempt, ClientError::kOk, remembered.token);
       }));
+}
+
+const Secret& Logins::RescueTokenOf(const Attempt& attempt) {
+  for (const auto& [digest, rescue] : rescue_tokens_) {
+    if (rescue.user == attempt.request.user && rescue.credentials == attempt.credentials) return rescue.token;
+  }
+  if (rescue_tokens_.empty()) ForgetRescueTokensLater();
+  const Secret token =
+      CompleteToken(NewTokenSecret(), std::to_string(kernel_.store_status().applied_index().value()));
+  RescueToken& made = rescue_tokens_[DigestOfToken(token.Reveal())];
+  made = {attempt.request.user, attempt.credentials, token};
+  return made.token;
+}
+
+// Clients log in again by themselves, and a running snapshot needs no token.
+void Logins::ForgetRescueTokensLater() {
+  rescue_timer_ = kernel_.loop().After(options_.token_ttl, [this] { rescue_tokens_.clear(); });
+}
+
+const Logins::RescueToken* Logins::FindRescueToken(const std::string& digest) const {
+  const auto found = rescue_tokens_.find(digest);
+  return found != rescue_tokens_.end() && holds_.is_held() ? &found->second : nullptr;
 }
 
 void Logins::Finish(Attempt& attempt, ClientError error, const Secret& token) {

@@ -7,6 +7,7 @@
 
 #include "common/crypto/password.h"
 #include "common/file.h"
+#include "common/held_directory.h"
 #include "server/core/kernel/client_status.h"
 
 namespace cairn::server {
@@ -37,9 +38,11 @@ void RootReset::OnProposed(ClientError error) {
   if (error == ClientError::kOk) {
     unlink(path_.c_str());
     SyncDirectoryOf(path_);  // A file that returns after a power cut would reset the password again.
-    log_.Warn("the password of user root was reset through the data directory", {{"file", path_}});
+    log_.Warn("the password of user root was reset through the data directory",
+              {{"file", WithRealPaths(path_)}});
   } else {
-    log_.Error("cannot reset the password of user root", {{"file", path_}, {"reason", StatusOf(error)}});
+    log_.Error("cannot reset the password of user root",
+               {{"file", WithRealPaths(path_)}, {"reason", StatusOf(error)}});
   }
   LookLater();
 }

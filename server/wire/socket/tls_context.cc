@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/crypto/system_authorities.h"
+#include "common/held_directory.h"
 
 namespace cairn::wire {
 namespace {
@@ -125,7 +126,7 @@ absl::Status TlsContext::LoadOwn(const std::string& cert_file, const std::string
                                                    absl::FormatTime("%F", ExpiryOf(own), absl::UTCTimeZone()),
                                                    ": issue a new certificate"));
   }
-  own_chains_.push_back({cert_file, *std::move(chain), *std::move(key), use});
+  own_chains_.push_back({WithRealPaths(cert_file), *std::move(chain), *std::move(key), use});
   return absl::OkStatus();
 }
 

@@ -15,6 +15,7 @@
 #include "boost/asio/post.hpp"
 #include "boost/asio/steady_timer.hpp"
 #include "common/crypto/certificate_authority.h"
+#include "common/held_directory.h"
 #include "common/lifetime.h"
 #include "common/worker_pool.h"
 #include "server/wire/socket/handshaker.h"
@@ -198,7 +199,7 @@ class ReloadingEndpoint final : public TlsEndpoint {
 
   void OnFilesRead(TlsFiles files) {
     const std::string problem = files.context.ok() ? check_.WhyKeep(**files.context, files.check, absl::Now())
-                                                   : std::string(files.context.status().message());
+                                                   : WithRealPaths(files.context.status().message());
     if (!files.context.ok() || !problem.empty()) {
       if (files.context.ok()) TakeListsOf(**files.context);
       if (std::exchange(status_.reload_problem, problem) == problem) return;

@@ -7,7 +7,7 @@ import re
 import shutil
 
 import pytest
-from harness.auth import AuthCluster
+from harness.auth import AuthCluster, metric_total
 from harness.logins import Cairn
 from harness.memory import ALL_KEYS, FLAGS, put_keys
 
@@ -59,6 +59,7 @@ def test_writes_wait_while_another_file_is_missing(alone):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         put = pool.submit(alone.root.KV.Put, key=b"held")
         assert re.search(r"CRITICAL +files: .*CURRENT is missing", alone.doctor())
+        assert metric_total(alone.member, "cairn_data_file_lost") == 1
         assert concurrent.futures.wait([put], timeout=0.5).not_done or put.exception()
         assert alone.root.KV.Range(key=b"early", serializable=True).count == 1
         aside.rename(path)
@@ -69,13 +70,12 @@ def test_writes_wait_while_another_file_is_missing(alone):
 
 def test_a_member_whose_directory_is_gone_keeps_its_data_readable(alone, cli):
     aside = alone.data.rename(alone.directory / "aside")
-    alone.member.await_log("a data file is missing")
-    cairn = Cairn(cli, "--endpoints", alone.endpoints[0])
-    cairn("--timeout=2s", "snapshot", "save", alone.directory / "saved.db", code=None)
+    alone.member.await_log("no longer names the directory")
+    Cairn(cli, "--endpoints", alone.endpoints[0])("snapshot", "save", alone.directory / "saved.db")
     assert alone.root.KV.Range(key=b"early", serializable=True).count == 1
     # The member would go on writing into the files that it has open.
     shutil.copytree(aside, alone.data)
-    alone.member.await_log("a data file is missing or was replaced.*MANIFEST")
+    assert re.search(r"CRITICAL +files: .* no longer names", alone.doctor())
     assert keys_after_a_crash(alone) == [b"early"]
 
 
@@ -83,7 +83,7 @@ def test_a_directory_that_is_copied_back_slowly_keeps_its_log(alone):
     aside = alone.data.rename(alone.directory / "aside")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         put = pool.submit(alone.root.KV.Put, key=b"~held")
-        alone.member.await_log("a data file is missing")
+        alone.member.await_log("no longer names the directory")
         # The copy has created CURRENT, but not yet filled it.
         partial = shutil.copytree(aside, alone.directory / "partial")
         (partial / "raft/CURRENT").write_bytes(b"")

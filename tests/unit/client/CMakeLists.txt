@@ -37,6 +37,7 @@ cairn_test(client_documents_test
 # These tests replace fsync and close, so they need a program of their own.
 unset(cairn_test_unit)
 cairn_test(client_files_test
-  SOURCES durable_file_test.cc ${unit}/common/escapes_test.cc ${unit}/common/file_test.cc cli/replace_file_test.cc
+  SOURCES durable_file_test.cc ${unit}/common/escapes_test.cc ${unit}/common/file_test.cc
+          ${unit}/common/held_directory_test.cc cli/replace_file_test.cc
   LINK cairn_durable_file cairn_replace_file
   LABELS unit sanitized)

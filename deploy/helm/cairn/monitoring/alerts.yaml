@@ -131,6 +131,20 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} cannot write its state."
           runbook_url: docs/recovery.md#a-full-disk
+      - alert: CairnDirectoryDisplaced
+        expr: cairn_data_directory_displaced{job=~".*cairn.*"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The data directory of {{ $labels.instance }} was moved, replaced or hidden. Run cairn doctor before you restart it."
+          runbook_url: docs/recovery.md#a-moved-or-hidden-directory
+      - alert: CairnDataFileLost
+        expr: cairn_data_file_lost{job=~".*cairn.*"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A data file of {{ $labels.instance }} is missing or was replaced. Run cairn doctor before you restart it."
+          runbook_url: docs/recovery.md#deleted-files
       - alert: CairnCorruptMember
         expr: max by (job) (cairn_alarms{job=~".*cairn.*", alarm="CORRUPT"}) > 0
         for: 10m

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/held_directory.h"
 #include "rocksdb/system_clock.h"
 
 namespace cairn::storage {
@@ -24,7 +25,7 @@ std::string DirectoryOf(const std::string& path) {
 }
 
 std::string Normal(const std::string& path) {
-  std::string normal = std::filesystem::path(path).lexically_normal().string();
+  std::string normal = std::filesystem::path(WithRealPaths(path)).lexically_normal().string();
   if (normal.ends_with('/')) normal.pop_back();
   return normal;
 }
@@ -225,7 +226,7 @@ IOStatus FaultFs::Before(Operation operation, const std::string& path) {
     if (dead_) return IOStatus::IOError("the power is cut");
     fault = fault_;
   }
-  return fault ? fault(operation, path) : IOStatus::OK();
+  return fault ? fault(operation, Normal(path)) : IOStatus::OK();
 }
 
 IOStatus FaultFs::BeforeRead(const std::string& path) {

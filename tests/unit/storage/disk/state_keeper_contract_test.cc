@@ -56,7 +56,7 @@ class RocksDbForm : public Form {
  public:
   std::unique_ptr<StateKeeper> Open(const std::string& directory, ManualLoop* loop) override {
     RocksDbStateKeeperOptions options;
-    options.data_dir = directory_.path();
+    options.data_dir = HeldDirectory(directory_.path());
     options.engine.post = loop->post();
     options.offload = OffloadTo(loop);
     options.new_snapshot_id = [this] { return ++snapshots_; };
@@ -370,7 +370,7 @@ TEST(RocksDbStateKeeperTest, CallersForASnapshotAreLetGoOnTheLoop) {
   TempDir directory;
   ManualLoop loop;
   RocksDbStateKeeperOptions options;
-  options.data_dir = directory.path();
+  options.data_dir = HeldDirectory(directory.path());
   // Other threads go on only when the loop is done with what they posted.
   options.engine.post = [post = loop.post(), loop_thread](absl::AnyInvocable<void()> fn) {
     auto done = std::make_shared<std::promise<void>>();
@@ -450,7 +450,7 @@ TEST(RocksDbStateKeeperTest, CallersForASnapshotAreNotLetGoByTheWorkerWhenTheLoo
   ManualLoop loop;
   std::promise<void> dropped;
   RocksDbStateKeeperOptions options;
-  options.data_dir = directory.path();
+  options.data_dir = HeldDirectory(directory.path());
   options.engine.post = [&dropped](absl::AnyInvocable<void()> fn) {  // as a loop that has ended
     fn = nullptr;
     dropped.set_value();

@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <memory>
 #include <set>
 #include <string>
@@ -94,6 +95,27 @@ TEST_F(BackupTest, EndsWithTheSha256OfAllBeforeItBehindAMultipleOf512) {
   SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size() - 32,
          reinterpret_cast<unsigned char*>(digest.data()));
   EXPECT_EQ(bytes.substr(bytes.size() - 32), digest);
+}
+
+// A volume with data may be mounted over the target, or over its parent, while a long restore runs.
+TEST_F(BackupTest, ARestoreLeavesADirectoryAloneThatTakesItsTargetsPlace) {
+  MakeBackup(100);
+  const std::string aside = directory_.path() + "/aside";
+  for (const std::string& target : {new_dir_, new_dir_ + "/below"}) {
+    std::filesystem::create_directory(new_dir_);
+    const auto swap = [&](uint64_t, uint64_t) {
+      if (std::filesystem::exists(aside)) return;
+      std::filesystem::rename(new_dir_, aside);
+      for (const char* part : {"/restoring/theirs", "/below.restoring/theirs"})
+        std::filesystem::create_directories(new_dir_ + part);
+    };
+    EXPECT_THAT(std::string(RestoreBackup(backup_, target, PlanFor("a"), swap).status().message()),
+                HasSubstr(new_dir_ + " was moved or replaced during the restore"));
+    EXPECT_EQ(std::distance(std::filesystem::recursive_directory_iterator(new_dir_), {}), 4);
+    EXPECT_TRUE(std::filesystem::is_empty(aside));
+    std::filesystem::remove_all(new_dir_);
+    std::filesystem::remove_all(aside);
+  }
 }
 
 TEST_F(BackupTest, SaysWhatItHolds) {
