@@ -45,6 +45,12 @@ TtlWitnesses::TtlWitnesses(MemberKernel& kernel, RegistryService& registry, Take
 // The lessor hears of a change after the catalog, so it still has the former leases.
 void TtlWitnesses::OnChanged(const InstanceChanged& change) {
   if (change.before == nullptr || clock_ == nullptr) return;
+  // The log forgets the expected failures with the last hold, which a taken address can end early. The
+  // siblings that are still due then need a new command.
+  if (change.before->shown.held() && (change.after == nullptr || !change.after->shown.held())) {
+    const auto service = services_.find(ServiceNameOf(change.before->shown));
+    if (service != services_.end()) service->second.is_held_until = kNever;
+  }
   const auto before = HeartbeatLeasesOf(*change.before);
   if (change.after != nullptr && before == HeartbeatLeasesOf(*change.after)) return;
   bool was_silent = false;
