@@ -40,8 +40,8 @@ class FileWatch {
 
  private:
   struct Trouble {
-    std::string path;       // of a lost file, or of a displaced directory; empty if all is well
-    std::string opened_at;  // where that directory is now; empty for a lost file
+    std::string path;        // of a lost file, or of a displaced directory; empty if all is well
+    std::string opened_at;   // where that directory is now; empty for a lost file
     bool is_hidden = false;  // No path leads to that directory.
 
     bool is_displaced() const { return !opened_at.empty(); }

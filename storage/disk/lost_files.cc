@@ -60,7 +60,7 @@ std::string LostFiles::FindSuspect() {
   std::vector<std::string> names;
   uint64_t manifest_bytes = 0;
   if (!db_.GetLiveFiles(names, &manifest_bytes, /*flush_memtable=*/false).ok()) return "";
-  const std::string current_path = db_.GetName() + "/CURRENT";
+  std::string current_path = db_.GetName() + "/CURRENT";
   const FileContent current = ReadWholeFile(current_path);
   // The read can also fail for lack of descriptors. RocksDB replaces this file atomically, so an incomplete
   // one is another program's work.

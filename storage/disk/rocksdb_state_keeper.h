@@ -99,17 +99,17 @@ class RocksDbStateKeeper : public StateKeeper {
   // The core loop's.
   std::unique_ptr<Opened> current_;
   std::unique_ptr<Opened> loaded_;
-  uint64_t loads_ = 0;             // counts Load and DropLoaded: what comes late is dropped
-  std::vector<Taken> waiting_;     // for the next snapshot
-  std::vector<Taken> callers_;     // of the one that is being taken: never the worker's, they may hold a call
+  uint64_t loads_ = 0;          // counts Load and DropLoaded: what comes late is dropped
+  std::vector<Taken> waiting_;  // for the next snapshot
+  std::vector<Taken> callers_;  // of the one that is being taken: never the worker's, they may hold a call
   bool taking_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // what was begun may end too late
   std::shared_ptr<SinkTurn> receiving_ = std::make_shared<SinkTurn>();
 
   std::atomic<bool> ending_{false};
-  ChecksumCache checksums_;  // the worker's
+  ChecksumCache checksums_;        // the worker's
   uint64_t newest_directory_ = 0;  // the worker's: the number in its name
-  WorkerPool worker_;        // last: its work uses the rest
+  WorkerPool worker_;              // last: its work uses the rest
 };
 
 }  // namespace cairn::storage

@@ -245,8 +245,8 @@ void Membership::Publish() {
   publishing_ = true;
   commands_.Propose(std::move(command), context_.WhileRunning([this](const storage::Result& result) {
     publishing_ = false;
-    if (result.error == ClientError::kOk && published_)
-      Publish();  // After an error, the next tick tries again.
+    // After an error, the next tick tries again.
+    if (result.error == ClientError::kOk && published_) Publish();
   }));
 }
 

@@ -86,7 +86,7 @@ class Membership final : public Upgrades, NodePart {
   bool published_ = false;  // It also has the member's present name and client URLs.
   bool publication_reported_ = false;
   std::optional<absl::Duration> publication_due_;  // set by the first attempt
-  bool left_ = false;  // The removal of this member is applied.
+  bool left_ = false;                              // The removal of this member is applied.
   bool left_reported_ = false;
   std::deque<raft::LogIndex> last_indexes_ = {log_.LastIndex()};  // at each tick of the last election timeout
   std::map<raft::NodeId, absl::Duration> recorded_at_;

@@ -104,8 +104,8 @@ class Logins {
   HashQueue& hashes_;
   WriteHolds& holds_;
   const LoginOptions options_;
-  Secret proof_key_;                                         // made at the first login
-  absl::flat_hash_map<std::string, Remembered> remembered_;  // by user
+  Secret proof_key_;                                             // made at the first login
+  absl::flat_hash_map<std::string, Remembered> remembered_;      // by user
   absl::flat_hash_map<std::string, RescueToken> rescue_tokens_;  // by digest; one for each user
   std::unique_ptr<Timer> rescue_timer_;
   LoginStats stats_;

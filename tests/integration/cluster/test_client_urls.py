@@ -102,6 +102,9 @@ def test_a_member_that_has_stored_its_urls_lists_them_without_a_quorum(server, s
         with Caller(cluster.endpoints[0]) as caller:
             for _ in range(3):  # A later write makes the member store how far its log is committed.
                 caller.KV.Put(key=b"a")
+        # Until the member has recorded its first catch-up, it would be new again after a restart.
+        record = cluster.directory / "m0" / "OBSERVED"
+        wait_until(lambda: record.read_text().split()[1] != "0", PATIENCE_SECONDS, "the record")
         for member in cluster.members:
             getattr(member, stop)()
         cluster.members[0].start()

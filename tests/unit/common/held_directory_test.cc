@@ -55,13 +55,12 @@ TEST_F(HeldDirectoryTest, KnowsOfItsDeletion) {
 
 TEST_F(HeldDirectoryTest, AllCopiesFollowAReopening) {
   const HeldDirectory held(name_);
-  const std::string path = held.path();
   std::filesystem::rename(name_, aside_);
   EXPECT_FALSE(held.Reopen());
   std::filesystem::create_directory(name_);
   ASSERT_TRUE(HeldDirectory(held).Reopen());
   EXPECT_FALSE(held.IsDisplaced());
-  EXPECT_TRUE(std::filesystem::is_empty(path));
+  EXPECT_TRUE(std::filesystem::is_empty(held.path()));
 }
 
 TEST_F(HeldDirectoryTest, AFailureKeepsTheNameAndTheReason) {
