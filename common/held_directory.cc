@@ -6,11 +6,13 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <climits>
 #include <cstdint>
 #include <utility>
 
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 
@@ -102,6 +104,15 @@ std::string HeldDirectory::Location() const {
 bool HeldDirectory::Reopen() const {
   const FileDescriptor opened = OpenForPaths(name_);
   return opened.valid() && dup3(opened.get(), descriptor_->get(), O_CLOEXEC) >= 0;
+}
+
+PathAt PathAtOf(const std::string& path) {
+  if (!absl::StartsWith(path, kDescriptorLinks)) return {AT_FDCWD, path.c_str()};
+  int directory = -1;
+  const char* rest =
+      std::from_chars(path.data() + kDescriptorLinks.size(), path.data() + path.size(), directory).ptr;
+  if (directory < 0 || rest[0] != '/' || rest[1] == '/' || rest[1] == '\0') return {AT_FDCWD, path.c_str()};
+  return {directory, rest + 1};
 }
 
 std::string WithRealPaths(absl::string_view text) {

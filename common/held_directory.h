@@ -51,6 +51,13 @@ class HeldDirectory {
   std::string absolute_name_;
 };
 
+// The arguments of statx(2) and its relatives for a path. They save the walk through /proc on a hot path.
+struct PathAt {
+  int directory;
+  const char* rest;  // points into the path
+};
+PathAt PathAtOf(const std::string& path);
+
 // Replaces the path() of each directory that is still held by its Location().
 std::string WithRealPaths(absl::string_view text);
 absl::Status WithRealPaths(const absl::Status& status);

@@ -16,6 +16,7 @@
 #include "proto/cairn/v1/admin.pb.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/write_holds.h"
+#include "server/loop/ports.h"
 #include "server/telemetry/families.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/log_limiter.h"

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/strip.h"
 #include "common/file.h"
+#include "common/held_directory.h"
 
 namespace cairn::storage {
 namespace {
@@ -29,7 +30,8 @@ std::optional<FileSighting> SightFile(const std::string& path) {
   // Do not ask for the file's times. Since Linux 6.13, that makes the next write update the inode.
   constexpr unsigned kWanted = STATX_INO | STATX_SIZE;
   struct statx brief{};
-  if (statx(AT_FDCWD, path.c_str(), 0, kWanted, &brief) != 0 && errno == ENOENT) return std::nullopt;
+  const PathAt at = PathAtOf(path);
+  if (statx(at.directory, at.rest, 0, kWanted, &brief) != 0 && errno == ENOENT) return std::nullopt;
   if ((brief.stx_mask & kWanted) == kWanted) return FileSighting{brief.stx_ino, brief.stx_size};
   // Fall back to stat, because old container runtimes refuse statx.
   struct stat info{};
