@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/registry_client.h"
+#include "common/instance/calls.h"
 
 namespace cairn::client {
 namespace {
@@ -141,11 +142,7 @@ void Balancer::RebuildCandidates() {
   for (const v1::Instance& instance : state_->instances) {
     const bool eligible = IsUsable(instance) && !outliers_.ejected(instance.id());
     any |= eligible;
-    candidates.push_back({.id = instance.id(),
-                          .zone = instance.zone(),
-                          .weight = instance.has_weight() ? instance.weight() : 1,
-                          .priority = instance.priority(),
-                          .eligible = eligible});
+    candidates.push_back(meaning::CandidateOf(instance, eligible));
   }
   for (size_t i = 0; !any && i < candidates.size(); ++i)
     candidates[i].eligible = IsUsable(state_->instances[i]);

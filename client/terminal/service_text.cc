@@ -12,6 +12,7 @@
 #include "client/registry_client.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "common/instance/calls.h"
 
 namespace cairn::client {
 namespace {
@@ -43,7 +44,7 @@ std::string PortText(const v1::Port& port) {
                       port.protocol().empty() ? "" : absl::StrCat("/", port.protocol()));
 }
 
-uint32_t WeightOf(const v1::Instance& instance) { return instance.has_weight() ? instance.weight() : 1; }
+using meaning::WeightOf;
 
 // Metadata in the order of keys, whatever the order in memory.
 std::map<std::string, std::string> MetadataOf(const v1::Instance& instance) {

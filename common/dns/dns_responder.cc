@@ -47,14 +47,10 @@ DnsSdPart SdPartFor(DnsType type, const DnsSubject& subject) {
 // of an instance of weight 0 none is shown while there are others. So what is shown is what Pick chooses from
 // (common/balance/candidate.h).
 const DnsEndpoint& BestOf(const std::vector<DnsEndpoint>& ordered) {
-  const auto weighted = std::find_if(ordered.begin(), ordered.end(),
-                                     [](const DnsEndpoint& endpoint) { return endpoint.weight > 0; });
-  return weighted != ordered.end() ? *weighted : ordered.front();
+  return *std::ranges::min_element(ordered, {}, &DnsEndpoint::rank);
 }
 
-bool IsAsGood(const DnsEndpoint& endpoint, const DnsEndpoint& best) {
-  return endpoint.priority == best.priority && (endpoint.weight > 0) == (best.weight > 0);
-}
+bool IsAsGood(const DnsEndpoint& endpoint, const DnsEndpoint& best) { return endpoint.rank() == best.rank(); }
 
 bool Fits(DnsType type, const boost::asio::ip::address& ip) {
   return type == DnsType::kAny || (type == DnsType::kA ? ip.is_v4() : type == DnsType::kAaaa && ip.is_v6());

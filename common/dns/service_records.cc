@@ -11,6 +11,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "common/dns/dns_sd.h"
+#include "common/instance/calls.h"
+#include "common/instance/ports.h"
 
 namespace cairn::server {
 namespace {
@@ -36,7 +38,13 @@ uint16_t PortFor(const Instance& instance, const std::string& protocol) {
                                 absl::EqualsIgnoreCase(port.name(), protocol);
     if (fits) return static_cast<uint16_t>(port.number());
   }
-  return !protocol.empty() && HasTag(instance, protocol) ? PortFor(instance, "") : uint16_t{0};
+  if (protocol.empty()) return 0;
+  if (HasTag(instance, protocol)) return PortFor(instance, "");
+  const bool means_main_port = absl::EqualsIgnoreCase(protocol, "https") &&
+                               meaning::IsMarkedSecure(instance) && meaning::MainPortHasTls(instance);
+  if (means_main_port) return static_cast<uint16_t>(meaning::MainPortOf(instance));
+  return absl::EqualsIgnoreCase(protocol, "grpc") ? static_cast<uint16_t>(meaning::OwnGrpcPortOf(instance))
+                                                  : uint16_t{0};
 }
 
 bool IsShown(const Instance& instance, const DnsSubject& subject) {
@@ -45,6 +53,14 @@ bool IsShown(const Instance& instance, const DnsSubject& subject) {
          (subject.tag.empty() || HasTag(instance, subject.tag)) &&
          (subject.zone.empty() || absl::EqualsIgnoreCase(instance.zone(), subject.zone)) &&
          (subject.instance.empty() || IsDnsSdLabelOf(subject.instance, instance.id()));
+}
+
+// A client of SRV records takes the best priority before it looks at weights. An instance of weight 0 must
+// therefore not have a better priority than the instances that get calls.
+void DemoteLastResorts(std::vector<DnsEndpoint>* endpoints) {
+  const auto best = std::ranges::min_element(*endpoints, {}, &DnsEndpoint::rank);
+  if (best == endpoints->end() || best->weight == 0) return;
+  for (DnsEndpoint& endpoint : *endpoints) endpoint.priority = std::max(endpoint.priority, best->priority);
 }
 
 DnsService Find(const DnsSource& source, const std::string& name_space, const std::string& service,
@@ -59,12 +75,12 @@ DnsService Find(const DnsSource& source, const std::string& name_space, const st
     if (part == DnsSdPart::kText) endpoint.sd_data = DnsSdText(instance);
     endpoint.port = PortFor(instance, subject.protocol);
     endpoint.priority = static_cast<uint16_t>(std::min(instance.priority(), kMax16));
-    endpoint.weight =
-        instance.has_weight() ? static_cast<uint16_t>(std::min(instance.weight(), kMax16)) : uint16_t{1};
+    endpoint.weight = static_cast<uint16_t>(std::min(meaning::WeightOf(instance), kMax16));
     endpoint.id_hash = XXH3_64bits(instance.id().data(), instance.id().size());
     if (SetDnsAddress(instance.address(), &endpoint)) found.endpoints.push_back(std::move(endpoint));
     return true;
   });
+  DemoteLastResorts(&found.endpoints);
   return found;
 }
 

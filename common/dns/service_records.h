@@ -14,11 +14,14 @@
 #include "common/balance/random.h"
 #include "common/dns/dns_name.h"
 #include "common/dns/dns_source.h"
+#include "common/instance/calls.h"
 
 namespace cairn::server {
 
 // One healthy instance as a DNS client needs it.
 struct DnsEndpoint {
+  meaning::Rank rank() const { return meaning::Rank::Of(weight, priority); }
+
   std::optional<boost::asio::ip::address> ip;
   DnsLabels host;     // without `ip`: its name
   uint16_t port = 0;  // 0 = none that fits the question

@@ -25,20 +25,41 @@ constexpr size_t kSrvTargetField = 3;
 
 std::string PlainName(const std::string& name) { return absl::AsciiStrToLower(absl::StripSuffix(name, ".")); }
 
-// The C library follows all options of resolv.conf, and retries over TCP. An empty result means no records.
-absl::StatusOr<std::vector<uint8_t>> AskForSrv(const std::string& name) {
+using Packet = std::unique_ptr<ldns_pkt, void (*)(ldns_pkt*)>;
+
+// The C library follows all options of resolv.conf, and retries over TCP. `ask` is res_nquery, or res_nsearch
+// to try the search domains too. The packet is null if the name has no such records.
+absl::StatusOr<Packet> AskNameServers(decltype(&res_nquery) ask, const std::string& name, ns_type type) {
   struct __res_state state = {};
   if (res_ninit(&state) != 0) return absl::UnavailableError("the settings of DNS cannot be read");
   std::vector<uint8_t> answer(kDnsTcpBytes);
-  const int size =
-      res_nquery(&state, name.c_str(), ns_c_in, ns_t_srv, answer.data(), static_cast<int>(answer.size()));
+  const int size = ask(&state, name.c_str(), ns_c_in, type, answer.data(), static_cast<int>(answer.size()));
   const bool has_no_records = state.res_h_errno == HOST_NOT_FOUND || state.res_h_errno == NO_DATA;
   res_nclose(&state);
   if (size < 0 && !has_no_records)
     return absl::UnavailableError(
         absl::StrCat("no name server answers for ", name, ": check /etc/resolv.conf"));
-  answer.resize(std::min(answer.size(), static_cast<size_t>(std::max(size, 0))));
-  return answer;
+  ldns_pkt* packet = nullptr;
+  if (size > 0 && ldns_wire2pkt(&packet, answer.data(), std::min(answer.size(), static_cast<size_t>(size))) !=
+                      LDNS_STATUS_OK)
+    return absl::UnavailableError(absl::StrCat("the answer for ", name, " is malformed"));
+  return Packet(packet, ldns_pkt_free);
+}
+
+std::vector<const ldns_rr*> RecordsIn(const Packet& packet, ldns_rr_type type, size_t last_field) {
+  std::vector<const ldns_rr*> records;
+  const ldns_rr_list* answers = packet == nullptr ? nullptr : ldns_pkt_answer(packet.get());
+  for (size_t i = 0; i < ldns_rr_list_rr_count(answers); ++i) {
+    const ldns_rr* record = ldns_rr_list_rr(answers, i);
+    if (ldns_rr_get_type(record) == type && ldns_rr_rd_count(record) > last_field) records.push_back(record);
+  }
+  return records;
+}
+
+// ldns escapes odd bytes with a backslash.
+std::string TextOfField(const ldns_rr* record, size_t field) {
+  const std::unique_ptr<char, void (*)(void*)> text(ldns_rdf2str(ldns_rr_rdf(record, field)), std::free);
+  return text == nullptr ? "" : text.get();
 }
 
 }  // namespace
@@ -58,21 +79,11 @@ std::string SrvQuestion::RecordName() const {
 
 absl::StatusOr<std::vector<Url>> LookUpSrv(const SrvQuestion& question) {
   const std::string name = question.RecordName();
-  const absl::StatusOr<std::vector<uint8_t>> answer = AskForSrv(name);
+  const absl::StatusOr<Packet> answer = AskNameServers(res_nquery, name, ns_t_srv);
   if (!answer.ok()) return answer.status();
-  if (answer->empty()) return std::vector<Url>();
-  ldns_pkt* raw = nullptr;
-  if (ldns_wire2pkt(&raw, answer->data(), answer->size()) != LDNS_STATUS_OK)
-    return absl::UnavailableError(absl::StrCat("the answer for ", name, " is malformed"));
-  const std::unique_ptr<ldns_pkt, void (*)(ldns_pkt*)> packet(raw, ldns_pkt_free);
   std::set<Url> targets;
-  for (size_t i = 0; i < ldns_rr_list_rr_count(ldns_pkt_answer(raw)); ++i) {
-    const ldns_rr* record = ldns_rr_list_rr(ldns_pkt_answer(raw), i);
-    if (ldns_rr_get_type(record) != LDNS_RR_TYPE_SRV || ldns_rr_rd_count(record) <= kSrvTargetField) continue;
-    // ldns escapes odd bytes with a backslash, which no host may have.
-    const std::unique_ptr<char, void (*)(void*)> text(ldns_rdf2str(ldns_rr_rdf(record, kSrvTargetField)),
-                                                      std::free);
-    const Url url{PlainName(text == nullptr ? "" : text.get()),
+  for (const ldns_rr* record : RecordsIn(*answer, LDNS_RR_TYPE_SRV, kSrvTargetField)) {
+    const Url url{PlainName(TextOfField(record, kSrvTargetField)),
                   ldns_rdf2native_int16(ldns_rr_rdf(record, kSrvPortField)), question.tls};
     if (absl::StrContains(url.host, "\\") || !ParseUrl(url.ToString()).ok() ||
         !absl::EndsWith("." + url.host, "." + PlainName(question.domain))) {
@@ -83,6 +94,22 @@ absl::StatusOr<std::vector<Url>> LookUpSrv(const SrvQuestion& question) {
     targets.insert(url);
   }
   return std::vector<Url>(targets.begin(), targets.end());
+}
+
+absl::StatusOr<std::vector<boost::asio::ip::address>> LookUpInDns(const std::string& host) {
+  std::vector<boost::asio::ip::address> addresses;
+  for (const ns_type type : {ns_t_a, ns_t_aaaa}) {
+    const absl::StatusOr<Packet> answer = AskNameServers(res_nsearch, host, type);
+    // Some name servers fail only for AAAA.
+    if (!answer.ok() && addresses.empty()) return answer.status();
+    if (!answer.ok()) break;
+    for (const ldns_rr* record : RecordsIn(*answer, static_cast<ldns_rr_type>(type), /*last_field=*/0)) {
+      boost::system::error_code error;
+      const boost::asio::ip::address address = boost::asio::ip::make_address(TextOfField(record, 0), error);
+      if (!error) addresses.push_back(address);
+    }
+  }
+  return addresses;
 }
 
 }  // namespace cairn::server

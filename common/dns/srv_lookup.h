@@ -1,4 +1,5 @@
-// Looks up the SRV records by which etcd's members and clients find a cluster.
+// Questions to the system's name servers: the SRV records by which etcd's members and clients find a cluster,
+// and the addresses of a host.
 //
 // Thread safety: free functions.
 
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "boost/asio/ip/address.hpp"
 #include "common/url.h"
 
 namespace cairn::server {
@@ -33,6 +35,9 @@ struct SrvQuestion {
 // the name has no records. UNAVAILABLE if DNS fails. FAILED_PRECONDITION for a target outside the domain,
 // because a forged answer could otherwise name any host that has a valid certificate.
 absl::StatusOr<std::vector<Url>> LookUpSrv(const SrvQuestion& question);
+
+// Blocks. Unlike getaddrinfo, it skips /etc/hosts. UNAVAILABLE if DNS fails.
+absl::StatusOr<std::vector<boost::asio::ip::address>> LookUpInDns(const std::string& host);
 
 }  // namespace cairn::server
 

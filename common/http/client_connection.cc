@@ -13,6 +13,7 @@
 #include "boost/beast/http/parser.hpp"
 #include "boost/beast/http/string_body.hpp"
 #include "common/crypto/trust.h"
+#include "common/http/answer_head.h"
 
 namespace cairn {
 namespace {
@@ -205,6 +206,18 @@ awaitable<bool> ClientConnection::Read(std::string* bytes) {
   co_return !error || Fail(Step::kRead, error);
 }
 
+awaitable<std::string> ClientConnection::ReadHead(size_t limit, bool only_location) {
+  std::string received;
+  while (received.size() <= limit) {
+    const bool has_more = co_await Read(&received);
+    if (!has_more) co_return "";
+    if (std::optional<std::string> strict = WithStrictHead(received, only_location))
+      co_return *std::move(strict);
+  }
+  Fail(Step::kRead, http::error::header_limit);
+  co_return "";
+}
+
 awaitable<HttpAnswer> ClientConnection::Ask(std::string request, size_t body_limit) {
   const bool is_sent = co_await Write(std::move(request));
   if (!is_sent) co_return HttpAnswer();
@@ -213,7 +226,8 @@ awaitable<HttpAnswer> ClientConnection::Ask(std::string request, size_t body_lim
   parser.header_limit(head_limit);
   parser.body_limit(body_limit == 0 ? UINT64_MAX : body_limit);
   parser.skip(body_limit == 0);
-  std::string unparsed;
+  std::string unparsed = co_await ReadHead(head_limit, /*only_location=*/body_limit == 0);
+  if (unparsed.empty()) co_return HttpAnswer();
   for (error_code error; !parser.is_done();) {
     if (unparsed.empty() || error == http::error::need_more) {
       const bool has_more = co_await Read(&unparsed);

@@ -86,7 +86,7 @@ std::string HttpCheckRequest::VirtualHost() const {
 std::string HttpCheckRequest::Serialize(std::string_view user_agent) const {
   const std::string host = VirtualHost();
   std::string text = absl::StrCat(method(), " ", url_.path.empty() ? "/" : url_.path,
-                                  " HTTP/1.1\r\nHost: ", host.empty() ? url_.HostPort() : host, "\r\n");
+                                  " HTTP/1.1\r\nHost: ", host.empty() ? url_.HostHeader() : host, "\r\n");
   const auto lacks = [this](const char* name) {
     return std::none_of(http_.headers().begin(), http_.headers().end(),
                         [name](const HttpHeader& header) { return HasHeaderName(header, {name}); });

@@ -76,6 +76,12 @@ std::string AbsoluteUrlOf(const CheckUrl& base, const std::string& reference) {
 
 }  // namespace
 
+std::string CheckUrl::HostHeader() const {
+  std::string text = HostPort();
+  if (port == (tls ? 443 : 80)) text.resize(text.rfind(':'));
+  return text;
+}
+
 absl::StatusOr<CheckUrl> ParseCheckAuthority(std::string_view authority, uint16_t default_port) {
   CheckUrl url;
   std::string_view port;

@@ -15,6 +15,9 @@ namespace cairn::server {
 
 // The host may be empty.
 struct CheckUrl : Url {
+  // Without the scheme's default port, as curl writes it. Some servers route by the exact text.
+  std::string HostHeader() const;
+
   std::string path;         // with the query, percent-encoded; empty, or starts with "/"
   std::string credentials;  // "user:password", decoded; empty if the URL has none
 };

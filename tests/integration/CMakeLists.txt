@@ -1,7 +1,7 @@
 # Real processes, seen from outside. Each file FOLDER/test_NAME.py is the test integration_FOLDER_NAME. The files of a
 # folder in `whole_folders` share members, so they are the one test integration_FOLDER.
 set(python /usr/bin/python3)
-set(whole_folders etcd_files eureka spring_config xds zookeeper)
+set(whole_folders etcd_files eureka instances spring_config xds zookeeper)
 
 # integration_test(NAME PATH [ONLY expression] [TIMEOUT seconds] [LABELS label...] [ENVIRONMENT name=value...]).
 # ONLY selects cases, as pytest's -k does. `--server` and CAIRN_SERVER name another program.

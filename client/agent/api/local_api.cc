@@ -12,6 +12,7 @@
 #include "client/registry_client.h"
 #include "client/terminal/text.h"
 #include "common/escapes.h"
+#include "common/instance/calls.h"
 #include "common/names/names.h"
 #include "common/utf8.h"
 #include "google/protobuf/util/json_util.h"
@@ -79,8 +80,8 @@ std::vector<balance::Candidate> CandidatesOf(const client::ServiceState& state,
   std::vector<balance::Candidate> candidates;
   candidates.reserve(state.instances.size());
   for (const v1::Instance& instance : state.instances) {
-    candidates.push_back({instance.id(), instance.zone(), instance.has_weight() ? instance.weight() : 1,
-                          instance.priority(), client::IsHealthy(instance) && Matches(instance, selector)});
+    candidates.push_back(
+        meaning::CandidateOf(instance, client::IsHealthy(instance) && Matches(instance, selector)));
   }
   return candidates;
 }

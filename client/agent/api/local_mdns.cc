@@ -10,6 +10,7 @@
 #include "client/registry_client.h"
 #include "common/dns/dns_sd.h"
 #include "common/dns/service_records.h"
+#include "common/instance/calls.h"
 
 namespace cairn::agent {
 namespace {
@@ -58,7 +59,7 @@ void AddMdnsRecords(const v1::Instance& instance, const server::DnsEndpoint& end
     records.insert({name, DnsType::kTxt, server::DnsSdText(instance)});
     records.insert({name, DnsType::kSrv,
                     server::DnsSrvData(static_cast<uint16_t>(instance.priority()),
-                                       static_cast<uint16_t>(instance.weight()),
+                                       static_cast<uint16_t>(meaning::WeightOf(instance)),
                                        static_cast<uint16_t>(port.number()), host)});
   }
 }

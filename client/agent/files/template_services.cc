@@ -10,6 +10,8 @@
 #include "absl/strings/str_replace.h"
 #include "client/agent/files/template_keys.h"
 #include "client/registry_client.h"
+#include "common/instance/calls.h"
+#include "common/instance/ports.h"
 
 namespace cairn::agent {
 namespace {
@@ -27,13 +29,14 @@ std::string MetadataValue(const v1::Instance& instance, std::string_view marker)
   return matches.empty() ? "" : matches.begin()->second;
 }
 
-std::optional<std::string> RawInstanceValue(const v1::Instance& instance, const std::string& marker) {
+std::optional<std::string> RawInstanceValue(const ListedInstance& listed, const std::string& marker) {
+  const v1::Instance& instance = *listed.instance;
   constexpr std::string_view kMetadata = "CAIRN_META_";
   if (marker == "CAIRN_ID") return instance.id();
   if (marker == "CAIRN_ADDRESS") return instance.address();
   if (marker == "CAIRN_PORT") return FirstPortOf(instance);
   if (marker == "CAIRN_HOST_PORT") return client::TargetOf(instance).value_or("");
-  if (marker == "CAIRN_WEIGHT") return absl::StrCat(instance.has_weight() ? instance.weight() : 1);
+  if (marker == "CAIRN_WEIGHT") return absl::StrCat(listed.weight);
   if (marker == "CAIRN_PRIORITY") return absl::StrCat(instance.priority());
   if (marker == "CAIRN_ZONE") return instance.zone();
   if (marker == "CAIRN_VERSION") return instance.version();
@@ -42,6 +45,49 @@ std::optional<std::string> RawInstanceValue(const v1::Instance& instance, const 
 }
 
 }  // namespace
+
+void InstanceMarkers::Add(std::string_view name) {
+  has_address = has_address || name == "CAIRN_ADDRESS" || name == "CAIRN_HOST_PORT";
+  has_port = has_port || name == "CAIRN_PORT" || name == "CAIRN_HOST_PORT";
+  has_weight = has_weight || name == "CAIRN_WEIGHT";
+  has_priority = has_priority || name == "CAIRN_PRIORITY";
+  has_standby = has_standby || name == "#CAIRN_STANDBY";
+}
+
+std::string NameInWarning(const v1::Instance& instance) {
+  return absl::StrCat("instance ", instance.id(), " of ", instance.service());
+}
+
+ServiceSections SectionsOf(const std::vector<v1::Instance>& all, const InstanceMarkers& markers,
+                           std::set<std::string>* warnings) {
+  InstanceList usable;
+  meaning::BestRank best;
+  for (const v1::Instance& instance : all) {
+    // One instance without a port must not make the whole file invalid.
+    if (!client::IsHealthy(instance) || (markers.has_port && instance.ports().empty())) continue;
+    if (markers.has_address && !IsHost(instance.address())) {
+      warnings->insert(NameInWarning(instance) +
+                       " is left out: its address is neither an IP address nor a host name");
+      continue;
+    }
+    // nginx refuses the weight 0, and HAProxy would not use the last resort. A template with the priority
+    // ranks the instances itself.
+    const uint32_t weight = meaning::WeightOf(instance);
+    usable.push_back({&instance, markers.has_priority ? weight : std::max(weight, 1U)});
+    best.Add(meaning::Rank::Of(instance));
+  }
+  ServiceSections sections;
+  for (ListedInstance& listed : usable) {
+    const meaning::Rank rank = meaning::Rank::Of(*listed.instance);
+    listed.is_standby = best.IsStandby(rank);
+    if (!listed.is_standby) sections.active.push_back(listed);
+    // With the weight 1 and no other mark, this standby would get calls.
+    const bool looks_active =
+        listed.is_standby && rank.is_last_resort && markers.has_weight && !markers.tells_standbys();
+    if (!looks_active) sections.healthy.push_back(listed);
+  }
+  return sections;
+}
 
 absl::StatusOr<WatchConfig> WatchNamed(const std::string& name, const std::vector<WatchConfig>& watches) {
   std::vector<const WatchConfig*> matches;
@@ -60,8 +106,8 @@ absl::StatusOr<WatchConfig> WatchNamed(const std::string& name, const std::vecto
       " watched services: write {{#CAIRN_SERVICE_NAMESPACE_SERVICE}}, or watch only one of them"));
 }
 
-std::optional<std::string> InstanceValue(const v1::Instance& instance, const std::string& marker) {
-  std::optional<std::string> value = RawInstanceValue(instance, marker);
+std::optional<std::string> InstanceValue(const ListedInstance& listed, const std::string& marker) {
+  std::optional<std::string> value = RawInstanceValue(listed, marker);
   if (value.has_value()) {
     std::ranges::replace_if(*value, [](unsigned char c) { return absl::ascii_iscntrl(c); }, '_');
   }
@@ -83,7 +129,10 @@ std::string AsOneWord(const std::string& text) {
   return word;
 }
 
-std::optional<bool> InstanceSection(const v1::Instance& instance, const std::string& marker) {
+std::optional<bool> InstanceSection(const ListedInstance& listed, const std::string& marker) {
+  const v1::Instance& instance = *listed.instance;
+  if (marker == "CAIRN_STANDBY") return listed.is_standby;
+  if (marker == "CAIRN_TLS") return meaning::MainPortHasTls(instance);
   constexpr std::string_view kTag = "CAIRN_TAG_";
   if (!marker.starts_with(kTag)) return std::nullopt;
   const std::string wanted = marker.substr(kTag.size());

@@ -34,6 +34,7 @@ constexpr char kNamespace[] = "CAIRN_NAMESPACE";
 constexpr char kRelease[] = "CAIRN_RELEASE";
 constexpr char kNo[] = "CAIRN_NO_";
 constexpr std::string_view kServicePrefix = "CAIRN_SERVICE_";
+constexpr std::string_view kActivePrefix = "CAIRN_ACTIVE_";
 constexpr std::string_view kNoServicePrefix = "CAIRN_NO_SERVICE_";
 
 TemplateString Borrow(const std::string& text) { return {text.data(), text.size()}; }
@@ -57,19 +58,13 @@ class BoundedText : public ctemplate::ExpandEmitter {
   bool full_ = false;
 };
 
-using InstanceList = std::vector<const v1::Instance*>;
-
-std::string NameInWarning(const v1::Instance& instance) {
-  return absl::StrCat("instance ", instance.id(), " of ", instance.service());
-}
-
 // What a template asks for while it is expanded. What it should not have asked for is noted in problem().
 // ctemplate cannot be interrupted. After a problem or at a limit, all sections therefore end and all values
 // are empty.
 class Values : public TemplateDictionaryInterface {
  public:
   Values(const std::string& name_space, const client::Configuration& configuration,
-         std::map<std::string, InstanceList> services, const std::set<std::string>& unescaped,
+         std::map<std::string, ServiceSections> services, const std::set<std::string>& unescaped,
          const BoundedText& text)
       : configuration_(configuration),
         services_(std::move(services)),
@@ -114,8 +109,8 @@ class Values : public TemplateDictionaryInterface {
   bool IsUnhiddenSection(const TemplateString& name) const override {
     if (!Step(name.size())) return false;
     const std::string text(name.data(), name.size());
-    if (const InstanceList* list = ListOf(text, kServicePrefix)) return !list->empty();
-    if (const InstanceList* list = ListOf(text, kNoServicePrefix)) return list->empty();
+    if (const InstanceList* list = ListOf(text)) return !list->empty();
+    if (const ServiceSections* service = ServiceIn(text, kNoServicePrefix)) return service->healthy.empty();
     return absl::StartsWith(text, kNo) ? !HasItem(text.substr(sizeof kNo - 1)) : HasItem(text);
   }
   bool IsHiddenSection(const TemplateString& name) const override {
@@ -125,7 +120,7 @@ class Values : public TemplateDictionaryInterface {
 
   Iterator* CreateSectionIterator(const TemplateString& section) const override {
     // ctemplate deletes the iterator.
-    if (const InstanceList* list = ListOf(std::string(section.data(), section.size()), kServicePrefix)) {
+    if (const InstanceList* list = ListOf(std::string(section.data(), section.size()))) {
       return new Instances(*this, *list);
     }
     return new Items(*this, section == TemplateString(kItems));
@@ -202,7 +197,7 @@ class Values : public TemplateDictionaryInterface {
   class OneInstance : public Round {
    public:
     using Round::Round;
-    void Set(const v1::Instance& instance) { instance_ = &instance; }
+    void Set(const ListedInstance& instance) { instance_ = &instance; }
 
    protected:
     TemplateString GetValue(const TemplateString& variable) const override {
@@ -212,7 +207,7 @@ class Values : public TemplateDictionaryInterface {
       value_ = outside().unescaped_.contains(marker) ? AsOneWord(*value) : *value;
       if (value_ != *value) {
         outside().warnings_.insert(
-            absl::StrCat("{{", marker, "}} of ", NameInWarning(*instance_),
+            absl::StrCat("{{", marker, "}} of ", NameInWarning(*instance_->instance),
                          " has characters that became _: add an escape such as :json_escape, or :none"));
       }
       return outside().Counted(Borrow(value_));
@@ -223,7 +218,7 @@ class Values : public TemplateDictionaryInterface {
     }
 
    private:
-    const v1::Instance* instance_ = nullptr;
+    const ListedInstance* instance_ = nullptr;
     mutable std::string value_;  // ctemplate writes a value before it asks for the next one
   };
 
@@ -234,7 +229,7 @@ class Values : public TemplateDictionaryInterface {
     bool HasNext() const override { return next_ < list_.size() && !values_.Stopped(); }
     const TemplateDictionaryInterface& Next() override {
       values_.Step(0);
-      instance_.Set(*list_[next_++]);
+      instance_.Set(list_[next_++]);
       return instance_;
     }
 
@@ -282,10 +277,17 @@ class Values : public TemplateDictionaryInterface {
   }
 
   // Returns nullptr unless `section` is `prefix` followed by the name of a service.
-  const InstanceList* ListOf(const std::string& section, std::string_view prefix) const {
+  const ServiceSections* ServiceIn(const std::string& section, std::string_view prefix) const {
     if (!section.starts_with(prefix)) return nullptr;
     const auto found = services_.find(section.substr(prefix.size()));
     return found == services_.end() ? nullptr : &found->second;
+  }
+
+  // Returns nullptr unless the section repeats for instances.
+  const InstanceList* ListOf(const std::string& section) const {
+    if (const ServiceSections* service = ServiceIn(section, kServicePrefix)) return &service->healthy;
+    const ServiceSections* service = ServiceIn(section, kActivePrefix);
+    return service == nullptr ? nullptr : &service->active;
   }
 
   bool HasItem(const std::string& name) const {
@@ -298,7 +300,7 @@ class Values : public TemplateDictionaryInterface {
   }
 
   const client::Configuration& configuration_;
-  const std::map<std::string, InstanceList> services_;
+  const std::map<std::string, ServiceSections> services_;
   const std::set<std::string>& unescaped_;
   const BoundedText& text_;
   const std::map<std::string, std::string> cairns_;
@@ -337,11 +339,10 @@ class TemplateText::Parsed {
  public:
   void AddMarker(std::string_view marker) {
     const std::string_view name = marker.substr(0, marker.find(':'));
-    uses_addresses = uses_addresses || name == "CAIRN_ADDRESS" || name == "CAIRN_HOST_PORT";
-    uses_ports = uses_ports || name == "CAIRN_PORT" || name == "CAIRN_HOST_PORT";
+    markers.Add(name);
     if (name == marker && IsFreeText(std::string(name))) unescaped.emplace(name);
     if (!name.starts_with('#')) return;
-    for (const std::string_view prefix : {kServicePrefix, kNoServicePrefix}) {
+    for (const std::string_view prefix : {kServicePrefix, kActivePrefix, kNoServicePrefix}) {
       if (!name.substr(1).starts_with(prefix)) continue;
       // ctemplate itself shows the section NAME_separator between two rounds of NAME.
       constexpr std::string_view kSeparator = "_separator";
@@ -349,14 +350,15 @@ class TemplateText::Parsed {
       const bool is_separator = service.ends_with(kSeparator) &&
                                 services.contains(service.substr(0, service.size() - kSeparator.size()));
       if (!is_separator) services.insert(service);
+      if (prefix == kServicePrefix) with_standbys.insert(service);
     }
   }
 
   ctemplate::TemplateCache cache;
   std::set<std::string> services;
   std::set<std::string> unescaped;  // the markers with free text that some place prints without a modifier
-  bool uses_addresses = false;
-  bool uses_ports = false;
+  std::set<std::string> with_standbys;  // the services that have a section with all healthy instances
+  InstanceMarkers markers;
 };
 
 TemplateText::TemplateText(std::unique_ptr<Parsed> parsed) : parsed_(std::move(parsed)) {}
@@ -385,32 +387,28 @@ absl::StatusOr<TemplateText> TemplateText::Parse(const std::string& text) {
 
 const std::set<std::string>& TemplateText::services() const { return parsed_->services; }
 
-bool TemplateText::uses_addresses() const { return parsed_->uses_addresses; }
+bool TemplateText::uses_addresses() const { return parsed_->markers.has_address; }
 
 absl::StatusOr<std::string> TemplateText::Render(const std::string& name_space,
                                                  const client::Configuration& configuration,
                                                  const ServiceLists& services,
                                                  std::set<std::string>* warnings) const {
-  std::set<std::string> left_out;
-  std::map<std::string, InstanceList> listed;
+  std::set<std::string> noted;
+  std::map<std::string, ServiceSections> listed;
   for (const auto& [name, state] : services) {
-    InstanceList& list = listed[name];
-    for (const v1::Instance& instance : state->instances) {
-      // One instance without a port must not make the whole file invalid.
-      if (!client::IsHealthy(instance) || (parsed_->uses_ports && instance.ports().empty())) continue;
-      if (parsed_->uses_addresses && !IsHost(instance.address())) {
-        left_out.insert(NameInWarning(instance) +
-                        " is left out: its address is neither an IP address nor a host name");
-      } else {
-        list.push_back(&instance);
-      }
+    const ServiceSections& sections = listed[name] = SectionsOf(state->instances, parsed_->markers, &noted);
+    const bool hides_standbys = parsed_->with_standbys.contains(name) && !parsed_->markers.tells_standbys();
+    if (hides_standbys && sections.healthy.size() > sections.active.size()) {
+      noted.insert(absl::StrCat("{{#CAIRN_SERVICE_", name,
+                                "}} also lists standbys: for a load balancer, write ", "{{#CAIRN_ACTIVE_",
+                                name, "}}, or mark them with {{#CAIRN_STANDBY}}"));
     }
   }
   BoundedText text;
   const Values values(name_space, configuration, std::move(listed), parsed_->unescaped, text);
   const bool expanded = parsed_->cache.ExpandNoLoad(kName, ctemplate::DO_NOT_STRIP, &values, nullptr, &text);
   if (warnings != nullptr) {
-    *warnings = std::move(left_out);
+    *warnings = std::move(noted);
     warnings->merge(values.warnings());
   }
   if (!values.problem().empty()) {

@@ -9,7 +9,8 @@
 // written as `_`. {{#NAME}}…{{/NAME}} is there when the item is, {{#CAIRN_NO_NAME}}… when it is not.
 // A key in double quotes, such as {{"servers[0].url"}}, can replace NAME and means exactly that key.
 // CAIRN_NAMESPACE, CAIRN_RELEASE and, for each item, CAIRN_ITEMS with CAIRN_KEY and CAIRN_VALUE are cairn's.
-// {{#CAIRN_SERVICE_web}} repeats for each healthy instance. template_services.h has the values within it.
+// {{#CAIRN_SERVICE_web}} repeats for each healthy instance, and {{#CAIRN_ACTIVE_web}} for those that get
+// calls. template_services.h has the values within them.
 //
 // Thread safety: const methods from any thread.
 #ifndef CAIRN_CLIENT_AGENT_FILES_TEMPLATE_TEXT_H_
@@ -56,7 +57,7 @@ class TemplateText {
                                      const ServiceLists& services = {},
                                      std::set<std::string>* warnings = nullptr) const;
 
-  // The names that follow CAIRN_SERVICE_ in the template's sections.
+  // The names that follow CAIRN_SERVICE_ or CAIRN_ACTIVE_ in the template's sections.
   const std::set<std::string>& services() const;
   // True if the template has a marker for an instance's address.
   bool uses_addresses() const;

@@ -22,7 +22,7 @@ constexpr const char* kScrapedMembersCall = "query?query=etcd_server_id%7Bjob%3D
 absl::StatusOr<nlohmann::json> CallPrometheus(const server::CheckUrl& url, absl::Duration timeout,
                                               const char* call, const char* field) {
   std::string request = absl::StrCat("GET ", absl::StripSuffix(url.path, "/"), "/api/v1/", call,
-                                     " HTTP/1.1\r\nHost: ", url.HostPort(), "\r\nConnection: close\r\n");
+                                     " HTTP/1.1\r\nHost: ", url.HostHeader(), "\r\nConnection: close\r\n");
   if (!url.credentials.empty())
     absl::StrAppend(&request, "Authorization: Basic ", absl::Base64Escape(url.credentials), "\r\n");
   request += "\r\n";

@@ -7,8 +7,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "server/api/consul/consul_door.h"
+#include "server/api/consul/consul_query.h"
 #include "server/api/consul/node_record.h"
+#include "server/api/consul/read_routes.h"
 
 namespace cairn::server {
 namespace {
@@ -71,19 +72,19 @@ ConsulJson OwnTokenJson(const storage::AuthTable& table, const Caller& caller, c
 
 }  // namespace
 
-void ConsulDoor::AddAcl(HttpRouter& router) {
-  const auto self = shared_from_this();
-  router.Add("GET", "/v1/acl/token/self", Rule::kLogin, [self](const HttpRequest& request, HttpReply reply) {
-    const storage::AuthTable& table = self->options_.auth_table();
-    if (!table.enabled()) return reply(AclNotServed(/*auth_enabled=*/false));
-    HttpResponse response = ConsulAnswer(OwnTokenJson(table, reply.caller(), request));
-    response.headers.emplace_back("Cache-Control", "no-store");
-    AddConsulHeaders(storage::Revision(1), static_cast<bool>(self->options_.leader()), 0, &response);
-    reply(std::move(response));
-  });
+void AddAclRoutes(HttpRouter& router, const ConsulOptionsPtr& options) {
+  router.Add("GET", "/v1/acl/token/self", Rule::kLogin,
+             [options](const HttpRequest& request, HttpReply reply) {
+               const storage::AuthTable& table = options->auth_table();
+               if (!table.enabled()) return reply(AclNotServed(/*auth_enabled=*/false));
+               HttpResponse response = ConsulAnswer(OwnTokenJson(table, reply.caller(), request));
+               response.headers.emplace_back("Cache-Control", "no-store");
+               AddConsulHeaders(storage::Revision(1), static_cast<bool>(options->leader()), 0, &response);
+               reply(std::move(response));
+             });
   for (const char* method : {"GET", "PUT", "POST", "DELETE"}) {
-    router.Add(method, "/v1/acl/*", Rule::kEverything, [self](const HttpRequest&, HttpReply reply) {
-      reply(AclNotServed(self->options_.auth_table().enabled()));
+    router.Add(method, "/v1/acl/*", Rule::kEverything, [options](const HttpRequest&, HttpReply reply) {
+      reply(AclNotServed(options->auth_table().enabled()));
     });
   }
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/instance/conventions.h"
 #include "server/api/consul/check_definition.h"
 #include "server/api/consul/consul_instance.h"
 #include "server/api/consul/external_checks.h"
@@ -22,6 +23,7 @@ using cairn::v1::Instance;
 constexpr char kId[] = "consul-check-id-";  // as the client knows it, where that is another
 constexpr char kName[] = "consul-check-name-";
 constexpr char kNotes[] = "consul-check-notes-";
+constexpr const char* kHost = meaning::kConsulCheckHostPrefix;
 // Of the instance's own TTL.
 constexpr char kOwnName[] = "consul-check-name";
 constexpr char kOwnNotes[] = "consul-check-notes";
@@ -73,6 +75,7 @@ void CopyCheck(const Instance& from, const Check& check, const std::string& new_
   if (copy->id() != new_id) SetMeta(kId + copy->id(), new_id, instance);
   SetMeta(kName + copy->id(), MetaOf(from, kName + check.id()), instance);
   SetMeta(kNotes + copy->id(), MetaOf(from, kNotes + check.id()), instance);
+  SetMeta(kHost + copy->id(), MetaOf(from, kHost + check.id()), instance);
 }
 
 }  // namespace
@@ -103,6 +106,7 @@ absl::Status AddCheck(const ConsulJson& json, const std::string& default_id, Ins
   if (check.id() != id) SetMeta(kId + check.id(), id, instance);
   SetMeta(kName + check.id(), name, instance);
   SetMeta(kNotes + check.id(), notes, instance);
+  SetMeta(kHost + check.id(), LoopbackHostOf(json, instance->address()), instance);
   *instance->add_checks() = std::move(check);
   return absl::OkStatus();
 }
@@ -132,7 +136,7 @@ bool RemoveCheck(const std::string& id, Instance* instance) {
   checks.erase(std::remove_if(checks.begin(), checks.end(),
                               [&](const Check& check) { return check.id() == known_as; }),
                checks.end());
-  for (const char* key : {kId, kName, kNotes}) instance->mutable_metadata()->erase(key + known_as);
+  for (const char* key : {kId, kName, kNotes, kHost}) instance->mutable_metadata()->erase(key + known_as);
   return true;
 }
 

@@ -1,10 +1,11 @@
 // GET /v1/event/list. There are never events, but watchers need their query to block.
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "server/api/consul/consul_door.h"
-#include "server/api/consul/surplus_query.h"
+#include "server/api/consul/consul_query.h"
+#include "server/api/consul/read_routes.h"
 
 namespace cairn::server {
 namespace {
@@ -15,41 +16,43 @@ HttpResponse NoEvents() {
   return response;
 }
 
-}  // namespace
-
 // A query that waits until its time is over. Its connection owns it.
-class ConsulDoor::EventWait final : public std::enable_shared_from_this<EventWait> {
+class EventWait final : public std::enable_shared_from_this<EventWait> {
  public:
-  EventWait(std::shared_ptr<ConsulDoor> door, Holding watch, HttpReply reply)
-      : door_(std::move(door)), reply_(std::move(reply)), watch_(std::move(watch)) {
-    ++door_->blocking_;
-  }
-  ~EventWait() { --door_->blocking_; }
+  EventWait(std::unique_ptr<ConsulReader::BlockingPlace> place, HttpReply reply)
+      : reply_(std::move(reply)), place_(std::move(place)) {}
 
-  void Begin(absl::Duration wait) {
-    timer_ = door_->options_.loop->After(wait, [weak = weak_from_this()] {
+  void Begin(Loop& loop, absl::Duration wait) {
+    timer_ = loop.After(wait, [weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->reply_(NoEvents());
     });
     reply_.WhenGone([self = shared_from_this()] { self->timer_.reset(); });
   }
 
  private:
-  const std::shared_ptr<ConsulDoor> door_;
   HttpReply reply_;
-  const Holding watch_;
+  const std::unique_ptr<ConsulReader::BlockingPlace> place_;
   std::unique_ptr<Timer> timer_;
 };
 
-void ConsulDoor::ListEvents(const HttpRequest& request, HttpReply reply) {
+void ListConsulEvents(const ConsulReaderPtr& reader, const ConsulOptionsPtr& options,
+                      const HttpRequest& request, HttpReply reply) {
   // Consul's index of events is an unsigned hash, not a revision. Only its presence matters.
   const std::string* index = request.Query("index");
   if (index == nullptr || index->empty() || *index == "0") return reply(NoEvents());
   absl::Duration wait;
-  if (auto refused = ParseConsulWait(request, *options_.random, &wait)) return reply(*std::move(refused));
-  std::optional<Holding> watch = PlaceBlockingQuery(*options_.loop, blocking_, options_.max_blocking, wait,
-                                                    reply, [](HttpReply paused) { paused(NoEvents()); });
-  if (watch)
-    std::make_shared<EventWait>(shared_from_this(), *std::move(watch), std::move(reply))->Begin(wait);
+  if (auto refused = ParseConsulWait(request, *options->random, &wait)) return reply(*std::move(refused));
+  auto place = reader->PlaceQuery(wait, reply, [](HttpReply paused) { paused(NoEvents()); });
+  if (place != nullptr)
+    std::make_shared<EventWait>(std::move(place), std::move(reply))->Begin(*options->loop, wait);
+}
+
+}  // namespace
+
+void AddEventRoutes(HttpRouter& router, const ConsulReaderPtr& reader, const ConsulOptionsPtr& options) {
+  // spring-cloud-consul asks for the second path.
+  for (const char* path : {"/v1/event/list", "/v1/events"})
+    router.Add("GET", path, Rule::kLogin, std::bind_front(ListConsulEvents, reader, options));
 }
 
 }  // namespace cairn::server

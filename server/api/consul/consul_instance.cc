@@ -1,12 +1,16 @@
 #include "server/api/consul/consul_instance.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "boost/asio/ip/address.hpp"
 #include "common/absl_view.h"
+#include "common/instance/calls.h"
+#include "common/instance/conventions.h"
+#include "common/instance/ports.h"
 #include "common/names/checks.h"
 #include "common/names/limits.h"
 #include "server/api/consul/consul_checks.h"
@@ -23,8 +27,8 @@ using cairn::v1::Instance;
 
 constexpr std::string_view kReserved = registry_limits::kReservedKeyPrefix;
 constexpr char kTagOverride[] = "consul-enable-tag-override";
-constexpr char kDescription[] = "consul-service";  // DescriptiveFieldsOf, as JSON
-constexpr char kWarningWeight[] = "consul-warning-weight";
+constexpr const char* kDescription = meaning::kConsulDescriptionKey;  // DescriptiveFieldsOf, as JSON
+constexpr const char* kWarningWeight = meaning::kConsulWarningWeightKey;
 constexpr char kMaintenance[] = "consul-maintenance";
 
 absl::Status Wrong(std::string_view name, std::string_view wanted) {
@@ -131,14 +135,15 @@ ConsulJson WithDescription(const Instance& instance, const std::string& prefix, 
 }
 
 ConsulJson MetaJson(const Instance& instance) {
-  std::vector<std::pair<std::string, std::string>> pairs(instance.metadata().begin(),
-                                                         instance.metadata().end());
-  std::sort(pairs.begin(), pairs.end());
-  ConsulJson meta = ConsulJson::object();
-  for (const auto& [key, value] : pairs) {
-    if (!key.starts_with(kReserved)) meta[key] = value;
+  std::map<std::string, std::string> pairs;
+  for (const auto& [key, value] : instance.metadata()) {
+    if (!key.starts_with(kReserved)) pairs.emplace(key, value);
   }
-  return meta;
+  if (!meaning::IsConsulService(instance)) {
+    for (auto& [key, value] : meaning::FieldsAsMetadata(instance)) pairs.emplace(key, std::move(value));
+    if (meaning::MainPortHasTls(instance)) pairs[meaning::kSecureKey] = "true";
+  }
+  return ConsulObjectOf(pairs);
 }
 
 ConsulJson TagsJson(const Instance& instance) {
@@ -147,14 +152,10 @@ ConsulJson TagsJson(const Instance& instance) {
   return tags;
 }
 
-uint32_t ConsulPortOf(const Instance& instance) {
-  return instance.ports().empty() ? 0 : instance.ports(0).number();
-}
-
 ConsulJson WeightsJson(const Instance& instance) {
   uint32_t warning = 1;
   if (!absl::SimpleAtoi(MetaOf(instance, kWarningWeight), &warning)) warning = 1;
-  return {{"Passing", instance.has_weight() ? instance.weight() : 1}, {"Warning", warning}};
+  return {{"Passing", meaning::WeightOf(instance)}, {"Warning", warning}};
 }
 
 }  // namespace
@@ -362,8 +363,8 @@ ConsulJson AgentServiceJson(const Instance& instance, const std::string& datacen
                         {"Service", instance.service()},
                         {"Tags", TagsJson(instance)},
                         {"Meta", MetaJson(instance)},
-                        {"Port", ConsulPortOf(instance)},
-                        {"Address", instance.address()},
+                        {"Port", meaning::MainPortOf(instance)},
+                        {"Address", meaning::HostToCall(instance)},
                         {"Weights", WeightsJson(instance)},
                         {"EnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
                         {"Datacenter", datacenter},
@@ -383,10 +384,10 @@ ConsulJson CatalogServiceJson(const Instance& instance, const ConsulJson& node) 
                       {"ServiceID", ServiceIdOf(instance)},
                       {"ServiceName", instance.service()},
                       {"ServiceTags", TagsJson(instance)},
-                      {"ServiceAddress", instance.address()},
+                      {"ServiceAddress", meaning::HostToCall(instance)},
                       {"ServiceWeights", WeightsJson(instance)},
                       {"ServiceMeta", MetaJson(instance)},
-                      {"ServicePort", ConsulPortOf(instance)},
+                      {"ServicePort", meaning::MainPortOf(instance)},
                       {"ServiceEnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
                       {"CreateIndex", instance.create_revision()},
                       {"ModifyIndex", instance.mod_revision()}};

@@ -1,3 +1,5 @@
+#include "server/api/consul/consul_reads.h"
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -5,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/api/consul/consul_door.h"
+#include "server/api/consul/consul_query.h"
 #include "server/api/consul/doubled_slashes.h"
 #include "server/api/consul/instance_snapshot.h"
 #include "server/api/consul/surplus_query.h"
@@ -37,10 +39,11 @@ storage::Need NeedToReadService(const std::string& service) {
 }  // namespace
 
 // One read: what was asked and how it is answered.
-struct ConsulDoor::Read {
+struct ConsulReader::Read {
   // Makes the body and the status, on any thread.
   HttpResponse Write(const InstanceSource& registry, bool has_auth, const Visible& visible) const {
-    HttpResponse response = compose({registry, has_auth, request, filter, visible});
+    HttpResponse response = compose(
+        {registry, options->datacenter, options->name, options->callers, has_auth, request, filter, visible});
     if (scope.service.empty()) return response;
     registry.Visit(scope, [&](const Instance& instance) {
       const bool is_degraded = instance.held() && visible.Service(scope.name_space, instance.service());
@@ -50,6 +53,7 @@ struct ConsulDoor::Read {
     return response;
   }
 
+  ConsulOptionsPtr options;
   HttpRequest request;
   std::optional<std::string> node_in_path;  // as asked for; `request.below` gets its stored name
   RegistryScope scope;
@@ -64,39 +68,41 @@ struct ConsulDoor::Read {
 };
 
 // A read that waits for a change. Owned by its connection until it is answered.
-class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
+class ConsulReader::Held final : public std::enable_shared_from_this<Held> {
  public:
-  Held(std::shared_ptr<ConsulDoor> door, std::shared_ptr<Read> read, Holding watch, HttpReply reply)
-      : door_(std::move(door)), read_(std::move(read)), watch_(std::move(watch)), reply_(std::move(reply)) {
-    ++door_->blocking_;
-  }
-  ~Held() { --door_->blocking_; }
+  Held(std::shared_ptr<ConsulReader> reader, std::shared_ptr<Read> read, std::unique_ptr<BlockingPlace> place,
+       HttpReply reply)
+      : reader_(std::move(reader)),
+        read_(std::move(read)),
+        place_(std::move(place)),
+        reply_(std::move(reply)) {}
 
   void Begin(absl::Duration wait) {
     reply_->WhenGone([self = shared_from_this()] { self->Drop(); });
-    if (door_->IndexOf(*read_) > read_->after) return Answer();
+    if (reader_->IndexOf(*read_) > read_->after) return Answer();
     if (read_->nodes != NodesRead::kNone) WaitForNodes(wait);
     if (read_->consistent) {
-      quorum_.emplace(*door_->options_.loop, door_->options_.age, [weak = weak_from_this()] {
+      quorum_.emplace(*reader_->options_->loop, reader_->options_->age, [weak = weak_from_this()] {
         if (const auto self = weak.lock()) self->Fail(LostQuorumError());
       });
     }
-    services_ = door_->options_.registry->WaitForChange(read_->scope, read_->after, wait,
-                                                        [weak = weak_from_this()](bool) {
-                                                          if (const auto self = weak.lock()) self->Answer();
-                                                        });
+    services_ = reader_->options_->registry->WaitForChange(read_->scope, read_->after, wait,
+                                                           [weak = weak_from_this()](bool) {
+                                                             if (const auto self = weak.lock())
+                                                               self->Answer();
+                                                           });
   }
 
  private:
   // Of any node; where it is none of this service's, it goes on waiting.
   void WaitForNodes(absl::Duration wait) {
-    Registry& registry = *door_->options_.registry;
+    Registry& registry = *reader_->options_->registry;
     const RegistryScope nodes{kConsulNodes, ""};
     nodes_ = registry.WaitForChange(nodes, registry.ChangedAt(nodes), wait,
                                     [weak = weak_from_this(), wait](bool changed) {
                                       const auto self = weak.lock();
                                       if (self == nullptr || !self->reply_ || !changed) return;
-                                      if (self->door_->IndexOf(*self->read_) > self->read_->after)
+                                      if (self->reader_->IndexOf(*self->read_) > self->read_->after)
                                         return self->Answer();
                                       self->WaitForNodes(wait);
                                     });
@@ -107,7 +113,7 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
     HttpReply answer = *std::move(reply_);
     reply_.reset();
     Drop();
-    door_->Answer(read_, std::move(answer), read_->stale);
+    reader_->Answer(read_, std::move(answer), read_->stale);
   }
 
   void Fail(const absl::Status& status) {
@@ -115,7 +121,7 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
     HttpReply answer = *std::move(reply_);
     reply_.reset();
     Drop();
-    door_->Refuse(*read_, status, std::move(answer));
+    reader_->Refuse(*read_, status, std::move(answer));
   }
 
   void Drop() {
@@ -124,33 +130,40 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
     nodes_.reset();
   }
 
-  const std::shared_ptr<ConsulDoor> door_;
+  const std::shared_ptr<ConsulReader> reader_;
   const std::shared_ptr<Read> read_;
-  const Holding watch_;
+  const std::unique_ptr<BlockingPlace> place_;
   std::optional<HttpReply> reply_;
   std::unique_ptr<Registry::Wait> services_;
   std::unique_ptr<Registry::Wait> nodes_;
   std::optional<QuorumWatch> quorum_;
 };
 
-void ConsulDoor::AddRead(HttpRouter& router, const std::string& path, Rule rule, const ReadKind& kind,
-                         Render render) {
-  router.Add("GET", path, rule, ReadHandler(kind, [render = std::move(render)](const View& view) {
+void ConsulReader::AddRead(HttpRouter& router, const std::string& path, Rule rule, const ReadKind& kind,
+                           Render render) {
+  router.Add("GET", path, rule, ReadHandler(kind, [render = std::move(render)](const ConsulView& view) {
                return ConsulAnswer(render(view));
              }));
 }
 
-HttpHandler ConsulDoor::ReadHandler(const ReadKind& kind, Compose compose) {
-  return [door = shared_from_this(), kind, compose = std::move(compose)](const HttpRequest& request,
-                                                                         HttpReply reply) {
-    door->BeginRead(request, kind, compose, std::move(reply));
+HttpHandler ConsulReader::ReadHandler(const ReadKind& kind, Compose compose) {
+  return [reader = shared_from_this(), kind, compose = std::move(compose)](const HttpRequest& request,
+                                                                           HttpReply reply) {
+    reader->BeginRead(request, kind, compose, std::move(reply));
   };
 }
 
-void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, const Compose& compose,
-                           HttpReply reply) {
+std::unique_ptr<ConsulReader::BlockingPlace> ConsulReader::PlaceQuery(
+    absl::Duration wait, HttpReply& reply, absl::AnyInvocable<void(HttpReply)> answer) {
+  std::optional<Holding> watch =
+      PlaceBlockingQuery(*options_->loop, blocking_, options_->max_blocking, wait, reply, std::move(answer));
+  return watch ? std::make_unique<BlockingPlace>(shared_from_this(), *std::move(watch)) : nullptr;
+}
+
+void ConsulReader::BeginRead(const HttpRequest& request, const ReadKind& kind, const Compose& compose,
+                             HttpReply reply) {
   ConsulQuery query;
-  if (auto refused = ParseConsulQuery(request, options_.datacenter, *options_.random, &query)) {
+  if (auto refused = ParseConsulQuery(request, options_->datacenter, *options_->random, &query)) {
     return reply(*std::move(refused));
   }
   // An empty name would mean all services.
@@ -162,6 +175,7 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
     if (!filter.ok()) return reply(ConsulError(filter.status()));
     read->filter = *std::move(filter);
   }
+  read->options = options_;
   read->request = request;
   if (!kind.of_caller && kind.one_service) read->request.below = ServiceInPath(request);
   if (kind.names_node) read->node_in_path = request.below;
@@ -179,55 +193,54 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
   if (query.index == 0) return Answer(read, std::move(reply), query.stale);
   std::vector<storage::OwnedNeed> needs;
   if (kind.one_service) needs.emplace_back(NeedToReadService(ReadableSpelling(reply.caller(), *read)));
-  options_.authorize(reply.caller(), std::move(needs),
-                     [self = shared_from_this(), read, wait = query.wait,
-                      reply = std::move(reply)](const absl::Status& status) mutable {
-                       if (!status.ok()) return reply(ConsulError(status));
-                       self->Hold(read, wait, std::move(reply));
-                     });
+  options_->authorize(reply.caller(), std::move(needs),
+                      [self = shared_from_this(), read, wait = query.wait,
+                       reply = std::move(reply)](const absl::Status& status) mutable {
+                        if (!status.ok()) return reply(ConsulError(status));
+                        self->Hold(read, wait, std::move(reply));
+                      });
 }
 
-std::string ConsulDoor::ServiceInPath(const HttpRequest& request) const {
-  if (!HasDoubledSlashes(request) || !options_.registry->Spellings("default", request.below).empty())
+std::string ConsulReader::ServiceInPath(const HttpRequest& request) const {
+  if (!HasDoubledSlashes(request) || !options_->registry->Spellings("default", request.below).empty())
     return request.below;
   const std::string merged = MergedKeyOf(request);
   return merged.empty() ? request.below : merged;
 }
 
-std::string ConsulDoor::ReadableSpelling(const Caller& caller, const Read& read) const {
+std::string ConsulReader::ReadableSpelling(const Caller& caller, const Read& read) const {
   const std::string& asked = read.scope.service;
-  if (!read.scope.ignores_case || options_.allows(caller, NeedToReadService(asked))) return asked;
-  for (const std::string& name : options_.registry->Spellings(read.scope.name_space, asked)) {
-    if (options_.allows(caller, NeedToReadService(name))) return name;
+  if (!read.scope.ignores_case || options_->allows(caller, NeedToReadService(asked))) return asked;
+  for (const std::string& name : options_->registry->Spellings(read.scope.name_space, asked)) {
+    if (options_->allows(caller, NeedToReadService(name))) return name;
   }
   return asked;
 }
 
-void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
-  std::optional<Holding> watch =
-      PlaceBlockingQuery(*options_.loop, blocking_, options_.max_blocking, wait, reply,
-                         [self = shared_from_this(), read](HttpReply paused) {
-                           self->Answer(read, std::move(paused), read->stale);
-                         });
-  if (!watch) return;
+void ConsulReader::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
+  std::unique_ptr<BlockingPlace> place =
+      PlaceQuery(wait, reply, [self = shared_from_this(), read](HttpReply paused) {
+        self->Answer(read, std::move(paused), read->stale);
+      });
+  if (place == nullptr) return;
   // The call remembers what its list may show, and the server ends the call when that narrows.
-  if (read->scope.service.empty()) options_.visible_services(reply.caller());
-  std::make_shared<Held>(shared_from_this(), read, *std::move(watch), std::move(reply))->Begin(wait);
+  if (read->scope.service.empty()) options_->visible_services(reply.caller());
+  std::make_shared<Held>(shared_from_this(), read, std::move(place), std::move(reply))->Begin(wait);
 }
 
-absl::StatusOr<Visible> ConsulDoor::VisibleIn(const Caller& caller, const Read& read) const {
-  if (read.scope.service.empty()) return options_.visible_services(caller);
+absl::StatusOr<Visible> ConsulReader::VisibleIn(const Caller& caller, const Read& read) const {
+  if (read.scope.service.empty()) return options_->visible_services(caller);
   const std::string readable = ReadableSpelling(caller, read);
-  if (absl::Status status = options_.check(caller, NeedToReadService(readable)); !status.ok()) return status;
+  if (absl::Status status = options_->check(caller, NeedToReadService(readable)); !status.ok()) return status;
   // Callers share one answer unless it has instances of another spelling.
-  const std::vector<std::string> spellings = options_.registry->Spellings(read.scope.name_space, readable);
+  const std::vector<std::string> spellings = options_->registry->Spellings(read.scope.name_space, readable);
   const bool has_others =
       std::ranges::any_of(spellings, [&](const std::string& name) { return name != readable; });
-  return read.scope.ignores_case && has_others ? options_.visible_services(caller) : Visible();
+  return read.scope.ignores_case && has_others ? options_->visible_services(caller) : Visible();
 }
 
-storage::Revision ConsulDoor::IndexOf(const Read& read) {
-  const Registry& registry = *options_.registry;
+storage::Revision ConsulReader::IndexOf(const Read& read) {
+  const Registry& registry = *options_->registry;
   const storage::Revision index = registry.ChangedAt(read.scope);
   switch (read.nodes) {
     case NodesRead::kAll:
@@ -240,9 +253,9 @@ storage::Revision ConsulDoor::IndexOf(const Read& read) {
   return index;
 }
 
-storage::Revision ConsulDoor::NodesOfServiceChangedAt(RegistryScope service) {
+storage::Revision ConsulReader::NodesOfServiceChangedAt(RegistryScope service) {
   service.ignores_case = true;  // All reads of this name share one entry.
-  const Registry& registry = *options_.registry;
+  const Registry& registry = *options_->registry;
   const storage::Revision at_service = registry.ChangedAt(service);
   const storage::Revision at_nodes = registry.ChangedAt({kConsulNodes, ""});
   const bool is_full = nodes_changed_.size() >= kMostNodesChanged;
@@ -257,17 +270,17 @@ storage::Revision ConsulDoor::NodesOfServiceChangedAt(RegistryScope service) {
   return known.at;
 }
 
-void ConsulDoor::Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool stale) {
-  stale = stale || (!read->consistent && options_.leader_is_lost());
+void ConsulReader::Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool stale) {
+  stale = stale || (!read->consistent && options_->leader_is_lost());
   cairn::v1::ReadOptions options;
   options.set_stale(stale);
-  options_.registry->Barrier(
+  options_->registry->Barrier(
       reply.caller(), options,
       [self = shared_from_this(), read, stale,
        reply = std::move(reply)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
         const bool failed = absl::IsUnavailable(header.status()) || absl::IsDeadlineExceeded(header.status());
         // Where there is a leader, this member is behind: what it has is no answer.
-        if (failed && !self->options_.leader() && !stale && !read->consistent) {
+        if (failed && !self->options_->leader() && !stale && !read->consistent) {
           return self->Answer(read, std::move(reply), /*stale=*/true);
         }
         if (header.ok()) return self->AnswerInTurn({read, *std::move(header), stale, std::move(reply)});
@@ -275,50 +288,50 @@ void ConsulDoor::Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool
       });
 }
 
-void ConsulDoor::Refuse(const Read& read, const absl::Status& status, HttpReply reply) {
+void ConsulReader::Refuse(const Read& read, const absl::Status& status, HttpReply reply) {
   // The index tells when the service has changed.
   const absl::Status allowed = VisibleIn(reply.caller(), read).status();
   if (!allowed.ok()) return reply(ConsulError(allowed));
   HttpResponse refused = ConsulError(status);
-  AddConsulHeaders(IndexOf(read), static_cast<bool>(options_.leader()), 0, &refused);
+  AddConsulHeaders(IndexOf(read), static_cast<bool>(options_->leader()), 0, &refused);
   reply(std::move(refused));
 }
 
-void ConsulDoor::AnswerInTurn(Due due) {
+void ConsulReader::AnswerInTurn(Due due) {
   due_.push_back(std::move(due));
   if (!std::exchange(answering_, true)) PostAnswers();
 }
 
-void ConsulDoor::PostAnswers() {
-  options_.loop->Post([weak = weak_from_this()] {
+void ConsulReader::PostAnswers() {
+  options_->loop->Post([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->AnswerSome();
   });
 }
 
-void ConsulDoor::AnswerSome() {
-  const absl::Duration end = options_.loop->Now() + kAnswersSlice;
+void ConsulReader::AnswerSome() {
+  const absl::Duration end = options_->loop->Now() + kAnswersSlice;
   do {
     Due due = std::move(due_.front());
     due_.pop_front();
-    if (options_.registry->ready()) {
+    if (options_->registry->ready()) {
       Respond(std::move(due));
     } else {
       Answer(due.read, std::move(due.reply), due.stale);  // the state has been replaced since
     }
-  } while (!due_.empty() && options_.loop->Now() < end);
+  } while (!due_.empty() && options_->loop->Now() < end);
   answering_ = !due_.empty();
   if (answering_) PostAnswers();
 }
 
-void ConsulDoor::VisitInputs(const Read& read, const std::function<bool(const Instance&)>& visit) const {
-  const Registry& registry = *options_.registry;
+void ConsulReader::VisitInputs(const Read& read, const std::function<bool(const Instance&)>& visit) const {
+  const Registry& registry = *options_->registry;
   bool goes_on = true;
   const std::function<bool(const Instance&)> one = [&](const Instance& instance) {
     goes_on = goes_on && visit(instance);
     return goes_on;
   };
   if (read.of_caller) {
-    for (const std::string& node : {CallerOf(read.request).node, read.request.below}) {
+    for (const std::string& node : {options_->callers.Of(read.request).node, read.request.below}) {
       for (const char* name_space : {"default", kConsulNodes}) registry.VisitNode(name_space, node, one);
     }
     // One held instance on another node adds a header.
@@ -339,7 +352,7 @@ void ConsulDoor::VisitInputs(const Read& read, const std::function<bool(const In
   }
 }
 
-bool ConsulDoor::IsLarge(const Read& read) const {
+bool ConsulReader::IsLarge(const Read& read) const {
   const size_t limit = kMaxAnswerBytesOnLoop / (read.filter.IsAll() ? 1 : kFilterSlowdown);
   size_t bytes = 0;
   VisitInputs(read, [&](const Instance& instance) {
@@ -350,32 +363,33 @@ bool ConsulDoor::IsLarge(const Read& read) const {
   return bytes > limit;
 }
 
-ConsulDoor::Composition ConsulDoor::Composed(const Due& due, const Visible& visible) {
+ConsulReader::Composition ConsulReader::Composed(const Due& due, const Visible& visible) {
   const Read& read = *due.read;
-  std::string node = read.of_caller || read.lists_caller ? CallerOf(read.request).node : std::string();
+  std::string node =
+      read.of_caller || read.lists_caller ? options_->callers.Of(read.request).node : std::string();
   // Callers whose nodes are in the catalog anyway share one answer.
-  if (read.lists_caller && FindNodeAddress(*options_.registry, node)) node.clear();
+  if (read.lists_caller && FindNodeAddress(*options_->registry, node)) node.clear();
   AnswerCache::Question question{.path = read.request.path,
                                  .node = std::move(node),
                                  .query = read.request.query,
                                  .visible = visible.id(),
-                                 .rebuilds = options_.registry->rebuilds()};
+                                 .rebuilds = options_->registry->rebuilds()};
   std::erase_if(question.query, IsBesideQuestion);
   if (const HttpResponse* known = answers_.Find(question, due.index))
     return std::make_shared<ComposedAnswer>(ComposedAnswer{*known});
   if (const auto begun = composing_.find({question, due.index}); begun != composing_.end())
     return begun->second.answer;
-  if (options_.worker != nullptr && IsLarge(read)) return ComposeOnWorker(due, visible, std::move(question));
-  HttpResponse response = read.Write(*options_.registry, options_.auth_table().enabled(), visible);
+  if (options_->worker != nullptr && IsLarge(read)) return ComposeOnWorker(due, visible, std::move(question));
+  HttpResponse response = read.Write(*options_->registry, options_->auth_table().enabled(), visible);
   answers_.Put(std::move(question), due.index, response);
   return std::make_shared<ComposedAnswer>(ComposedAnswer{std::move(response)});
 }
 
-ConsulDoor::Composition ConsulDoor::ComposeOnWorker(const Due& due, const Visible& visible,
-                                                    AnswerCache::Question question) {
+ConsulReader::Composition ConsulReader::ComposeOnWorker(const Due& due, const Visible& visible,
+                                                        AnswerCache::Question question) {
   std::vector<CatalogInstancePtr> inputs;
   VisitInputs(*due.read, [&](const Instance& one) {
-    inputs.push_back(options_.registry->FindInstance(one.namespace_(), one.service(), one.id()));
+    inputs.push_back(options_->registry->FindInstance(one.namespace_(), one.service(), one.id()));
     return true;
   });
   ComposingKey key(std::move(question), due.index);
@@ -388,9 +402,9 @@ ConsulDoor::Composition ConsulDoor::ComposeOnWorker(const Due& due, const Visibl
   });
   const size_t bytes = inputs.size() * sizeof(CatalogInstancePtr);
   const auto response = std::make_shared<HttpResponse>();
-  options_.worker->Run(
+  options_->worker->Run(
       caller, bytes,
-      [response, read = due.read, visible, has_auth = options_.auth_table().enabled(),
+      [response, read = due.read, visible, has_auth = options_->auth_table().enabled(),
        inputs = std::move(inputs)]() mutable {
         *response = read->Write(InstanceSnapshot(std::move(inputs)), has_auth, visible);
         return absl::OkStatus();
@@ -402,14 +416,14 @@ ConsulDoor::Composition ConsulDoor::ComposeOnWorker(const Due& due, const Visibl
   return answer;
 }
 
-void ConsulDoor::OnComposed(const ComposingKey& key, HttpResponse response, const absl::Status& status) {
+void ConsulReader::OnComposed(const ComposingKey& key, HttpResponse response, const absl::Status& status) {
   Composing composed = std::move(composing_.extract(key).mapped());
   if (status.ok()) answers_.Put(key.first, key.second, response);
   *composed.answer = {status.ok() ? std::move(response) : ConsulError(status)};
   for (Due& due : composed.waiting) AnswerInTurn(std::move(due));
 }
 
-void ConsulDoor::Respond(Due due) {
+void ConsulReader::Respond(Due due) {
   // The rights are checked again after each wait for the worker.
   const absl::StatusOr<Visible> visible = VisibleIn(due.reply.caller(), *due.read);
   if (!visible.ok()) return due.reply(ConsulError(visible.status()));
@@ -418,7 +432,7 @@ void ConsulDoor::Respond(Due due) {
     if (due.read->node_in_path) {
       // A worker may still use the old object.
       due.read = std::make_shared<Read>(*due.read);
-      due.read->request.below = StoredNodeName(*options_.registry, *due.read->node_in_path);
+      due.read->request.below = StoredNodeName(*options_->registry, *due.read->node_in_path);
     }
     due.index = IndexOf(*due.read);
     due.answer = Composed(due, visible->Untracked());
@@ -436,8 +450,8 @@ void ConsulDoor::Respond(Due due) {
   // client one that goes back is a cluster that has lost its state.
   const storage::Revision after = due.read->after;
   const bool knows_after = after <= storage::Revision(due.header.revision());
-  AddConsulHeaders(knows_after ? std::max(due.index, after) : due.index, static_cast<bool>(options_.leader()),
-                   due.header.age_ms(), &response);
+  AddConsulHeaders(knows_after ? std::max(due.index, after) : due.index,
+                   static_cast<bool>(options_->leader()), due.header.age_ms(), &response);
   due.reply(std::move(response));
 }
 

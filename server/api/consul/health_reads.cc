@@ -9,11 +9,13 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
-#include "server/api/consul/consul_door.h"
+#include "server/api/consul/consul_query.h"
 #include "server/api/consul/filter_samples.h"
 #include "server/api/consul/node_checks.h"
 #include "server/api/consul/node_record.h"
+#include "server/api/consul/read_routes.h"
 #include "server/api/consul/shown_checks.h"
+#include "server/api/consul/standbys.h"
 
 namespace cairn::server {
 namespace {
@@ -59,9 +61,7 @@ void AddChecksIfTaken(std::vector<ConsulJson> checks, const ConsulFilter& filter
   for (ConsulJson& check : checks) filter.AddIfTaken(std::move(check), list);
 }
 
-}  // namespace
-
-HttpResponse ConsulDoor::ServiceHealth(const View& view) const {
+HttpResponse ServiceHealth(const ConsulView& view) {
   const HttpRequest& request = view.request;
   const std::string* passing = request.Query("passing");
   bool only_passing = passing != nullptr;
@@ -69,24 +69,55 @@ HttpResponse ConsulDoor::ServiceHealth(const View& view) const {
     return HttpResponse::Text(400, "Invalid value for ?passing: use true or false\n");
   }
   NodeChecks nodes(view.registry);
-  Json json = Json::array();
+  std::vector<HealthEntry> entries;
   VisitSelected(NamedServices(view), view, [&](const Instance& instance) {
-    if (only_passing && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) return;
-    if (!HasConsulTags(instance, request) || (only_passing && !nodes.Of(NodeOf(instance)).passes)) return;
-    std::vector<Json> checks = ChecksWithNode(instance, nodes);
+    if (only_passing && instance.state() != v1::INSTANCE_STATE_PASSING) return;
+    if (!HasConsulTags(instance, request)) return;
+    const bool node_passes = nodes.Of(NodeOf(instance)).passes;
+    if (only_passing && !node_passes) return;
+    std::vector<ConsulJson> checks = ChecksWithNode(instance, nodes);
     AddSerfHealth(instance, &checks);
-    view.filter.AddIfTaken({{"Node", NodeJson(view.registry, options_.datacenter, instance)},
-                            {"Service", AgentServiceJson(instance, options_.datacenter)},
-                            {"Checks", std::move(checks)}},
-                           &json);
+    ConsulJson json = {{"Node", NodeJson(view.registry, view.datacenter, instance)},
+                       {"Service", AgentServiceJson(instance, view.datacenter)},
+                       {"Checks", std::move(checks)}};
+    if (view.filter.IsAll() || view.filter.Takes(json))
+      entries.push_back({&instance, node_passes, std::move(json)});
   });
-  return ConsulAnswer(json);
+  MarkConsulStandbys(entries);
+  ConsulJson list = ConsulJson::array();
+  for (HealthEntry& entry : entries) {
+    // A filter can select by the check that a standby has just got.
+    if (!entry.is_standby || (!only_passing && view.filter.Takes(entry.json)))
+      list.push_back(std::move(entry.json));
+  }
+  return ConsulAnswer(list);
 }
 
-ConsulJson ConsulDoor::ChecksInState(std::string_view state, const View& view) const {
-  Json json = Json::array();
-  const auto add = [&](std::vector<Json> checks) {
-    std::erase_if(checks, [state](const Json& check) { return state != "any" && check["Status"] != state; });
+ConsulJson ChecksOfService(const ConsulView& view) {
+  ConsulJson json = ConsulJson::array();
+  VisitSelected(NamedServices(view), view,
+                [&](const Instance& service) { AddChecksIfTaken(ShownChecks(service), view.filter, &json); });
+  return json;
+}
+
+ConsulJson ChecksOfNode(const ConsulView& view) {
+  ConsulJson json = ConsulJson::array();
+  const std::optional<Instance> node = NodeInPath(view);
+  if (!node) return json;
+  std::vector<ConsulJson> checks = NodeChecks(view.registry).Of(NodeOf(*node)).checks;
+  for (const Instance& service : VisibleServicesOf(view, NodeOf(*node))) {
+    for (ConsulJson& check : ShownChecks(service)) checks.push_back(std::move(check));
+  }
+  AddSerfHealth(*node, &checks);
+  AddChecksIfTaken(std::move(checks), view.filter, &json);
+  return json;
+}
+
+ConsulJson ChecksInState(std::string_view state, const ConsulView& view) {
+  ConsulJson json = ConsulJson::array();
+  const auto add = [&](std::vector<ConsulJson> checks) {
+    std::erase_if(checks,
+                  [state](const ConsulJson& check) { return state != "any" && check["Status"] != state; });
     AddChecksIfTaken(std::move(checks), view.filter, &json);
   };
   if (state == "any" || state == "passing") {
@@ -98,21 +129,21 @@ ConsulJson ConsulDoor::ChecksInState(std::string_view state, const View& view) c
   return json;
 }
 
-HttpResponse ConsulDoor::AgentHealth(const View& view, bool by_id) const {
+HttpResponse AgentHealth(const ConsulView& view, bool by_id) {
   const HttpRequest& request = view.request;
   if (request.below.empty()) return HttpResponse::Text(400, "Missing service ID\n");
   NodeChecks nodes(view.registry);
-  Json entries = Json::array();
+  ConsulJson entries = ConsulJson::array();
   size_t worst = 0;
-  Instances services = VisibleServicesOf(view, CallerOf(request).node);
+  ConsulInstances services = VisibleServicesOf(view, view.caller().node);
   if (by_id) services = OnePerId(view, std::move(services));
   for (const Instance& service : services) {
     if ((by_id ? ServiceIdOf(service) : service.service()) != request.below) continue;
-    std::vector<Json> checks = ChecksWithNode(service, nodes);
+    std::vector<ConsulJson> checks = ChecksWithNode(service, nodes);
     const size_t verdict = WorstVerdictOf(checks);
     worst = std::max(worst, verdict);
     entries.push_back({{"AggregatedStatus", kAgentVerdicts[verdict].status},
-                       {"Service", AgentServiceJson(service, options_.datacenter)},
+                       {"Service", AgentServiceJson(service, view.datacenter)},
                        {"Checks", std::move(checks)}});
   }
   const bool found = !entries.empty();
@@ -129,52 +160,38 @@ HttpResponse ConsulDoor::AgentHealth(const View& view, bool by_id) const {
   return response;
 }
 
-void ConsulDoor::AddHealthReads(HttpRouter& router) {
-  const auto self = shared_from_this();
-  router.Add("GET", "/v1/health/service/*", Rule::kServiceRead,
-             ReadHandler({.one_service = true, .nodes = NodesRead::kOfService, .sample = HealthSample()},
-                         [self](const View& view) { return self->ServiceHealth(view); }));
+}  // namespace
+
+void AddHealthReads(HttpRouter& router, ConsulReader& reader) {
+  using NodesRead = ConsulReader::NodesRead;
+  router.Add(
+      "GET", "/v1/health/service/*", Rule::kServiceRead,
+      reader.ReadHandler({.one_service = true, .nodes = NodesRead::kOfService, .sample = HealthSample()},
+                         ServiceHealth));
   // There is no service mesh, so no instance can be reached through one.
   for (const char* path : {"/v1/health/connect/*", "/v1/health/ingress/*"}) {
-    AddRead(router, path, Rule::kServiceRead, {.one_service = true, .sample = HealthSample()},
-            [](const View&) { return Json::array(); });
+    reader.AddRead(router, path, Rule::kServiceRead, {.one_service = true, .sample = HealthSample()},
+                   [](const ConsulView&) { return ConsulJson::array(); });
   }
-  AddRead(router, "/v1/health/checks/*", Rule::kServiceRead, {.one_service = true, .sample = CheckSample()},
-          [](const View& view) {
-            Json json = Json::array();
-            VisitSelected(NamedServices(view), view, [&](const Instance& service) {
-              AddChecksIfTaken(ShownChecks(service), view.filter, &json);
-            });
-            return json;
-          });
-  AddRead(router, "/v1/health/node/*", Rule::kServiceList,
-          {.of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-          [self](const View& view) {
-            Json json = Json::array();
-            const std::optional<Instance> node = self->NodeInPath(view);
-            if (!node) return json;
-            std::vector<Json> checks = NodeChecks(view.registry).Of(NodeOf(*node)).checks;
-            for (const Instance& service : VisibleServicesOf(view, NodeOf(*node))) {
-              for (Json& check : ShownChecks(service)) checks.push_back(std::move(check));
-            }
-            AddSerfHealth(*node, &checks);
-            AddChecksIfTaken(std::move(checks), view.filter, &json);
-            return json;
-          });
+  reader.AddRead(router, "/v1/health/checks/*", Rule::kServiceRead,
+                 {.one_service = true, .sample = CheckSample()}, ChecksOfService);
+  reader.AddRead(router, "/v1/health/node/*", Rule::kServiceList,
+                 {.of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
+                 ChecksOfNode);
   // These two states include serfHealth of the caller's node.
   for (const std::string_view state : {"any", "passing"}) {
-    AddRead(router, "/v1/health/state/" + std::string(state), Rule::kServiceList,
-            {.lists_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-            [self, state](const View& view) { return self->ChecksInState(state, view); });
+    reader.AddRead(router, "/v1/health/state/" + std::string(state), Rule::kServiceList,
+                   {.lists_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
+                   [state](const ConsulView& view) { return ChecksInState(state, view); });
   }
-  AddRead(router, "/v1/health/state/*", Rule::kServiceList,
-          {.nodes = NodesRead::kAll, .sample = CheckSample()},
-          [self](const View& view) { return self->ChecksInState(view.request.below, view); });
+  reader.AddRead(router, "/v1/health/state/*", Rule::kServiceList,
+                 {.nodes = NodesRead::kAll, .sample = CheckSample()},
+                 [](const ConsulView& view) { return ChecksInState(view.request.below, view); });
 
   for (const bool by_id : {true, false}) {
-    const HttpHandler read = ReadHandler(
-        {.one_service = !by_id, .of_caller = true, .nodes = NodesRead::kAll, .sample = Json::object()},
-        [self, by_id](const View& view) { return self->AgentHealth(view, by_id); });
+    const HttpHandler read = reader.ReadHandler(
+        {.one_service = !by_id, .of_caller = true, .nodes = NodesRead::kAll, .sample = ConsulJson::object()},
+        [by_id](const ConsulView& view) { return AgentHealth(view, by_id); });
     router.Add("GET", by_id ? "/v1/agent/health/service/id/*" : "/v1/agent/health/service/name/*",
                Rule::kServiceRead, [read](HttpRequest request, HttpReply reply) {
                  // Answers are cached by their query, so the header becomes a parameter.

@@ -50,6 +50,7 @@ ConsulDoorOptions CatalogOptionsOf(const ApiContext& context, rpc::RequestWorker
           .random = &context.random,
           .loop = &kernel.loop(),
           .worker = &worker,
+          .log = &context.log,
           .self = kernel.self(),
           .name = context.options.name,
           .callers = callers,
@@ -117,7 +118,6 @@ std::unique_ptr<Api> StartConsul(const ApiContext& context, Listeners& listeners
       *ParseCidrs(options.of_protocols.Text(kConsulProxies)));
   const auto catalog =
       std::make_shared<ConsulDoor>(CatalogOptionsOf(context, listeners.answer_worker(), callers));
-  catalog->SetLog(context.log);
   const auto store = std::make_shared<ConsulStore>(
       ConsulStoreOptions{.kernel = &context.kernel,
                          .listener = context.member,

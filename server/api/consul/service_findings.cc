@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "common/instance/ports.h"
 #include "common/message_text.h"
 #include "common/url.h"
 #include "proto/cairn/v1/admin.pb.h"
@@ -60,8 +61,7 @@ void AddDoubles(const InstanceSource& registry, const ServiceInstances& instance
   std::pair<const v1::Instance*, const v1::Instance*> first = {};
   size_t doubles = 0;
   for (const v1::Instance* one : instances) {
-    const Program program(storage::ConsulServiceIdOf(one->id()), one->address(),
-                          one->ports().empty() ? 0 : one->ports(0).number());
+    const Program program(storage::ConsulServiceIdOf(one->id()), one->address(), meaning::MainPortOf(*one));
     const auto [other, is_new] = known.try_emplace(program, one);
     // Each machine has its own loopback.
     if (is_new || Url{.host = one->address()}.IsLoopback()) continue;

@@ -1,7 +1,7 @@
 // Reads of Consul's keys and sessions from the store, blocking queries among them.
 //
 // As all reads of Consul's API they are linearizable, and while there is no quorum answered with what this
-// member has (consul_door.h). An answer that shows a session or a held lock is an exception: it needs a
+// member has (consul_reads.h). An answer that shows a session or a held lock is an exception: it needs a
 // quorum unless the read asks for ?stale, or a holder would keep a lock that a rival has got since.
 //
 // A blocking query looks again after each change of a key that its answer depends

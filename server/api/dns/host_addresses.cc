@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <boost/asio/error.hpp>
 
+#include "absl/strings/match.h"
+#include "common/dns/srv_lookup.h"
+
 namespace cairn::server {
 namespace {
 
@@ -15,7 +18,32 @@ constexpr size_t kMostLookupsOfOwner = 2;
 constexpr size_t kMostHostLookups = 256;
 constexpr ptrdiff_t kMostAddressesOfFamily = 8;
 
+// systemd also answers with the machine's link-local addresses, which are useless without their interface.
+bool MeansOwnMachine(const boost::asio::ip::tcp::endpoint& endpoint) {
+  const boost::asio::ip::address address = endpoint.address();
+  return address.is_loopback() || address.is_unspecified() ||
+         (address.is_v6() && address.to_v6().is_link_local());
+}
+
 }  // namespace
+
+NameLookups::Found ResolveForOtherMachines(const std::string& host, const std::string& port,
+                                           boost::system::error_code& failed) {
+  NameLookups::Found found = NameLookups::AskTheSystem(host, port, failed);
+  if (failed || absl::EndsWithIgnoreCase("." + host, ".localhost")) return found;
+  std::vector<boost::asio::ip::tcp::endpoint> endpoints(found.begin(), found.end());
+  std::erase_if(endpoints, MeansOwnMachine);
+  if (endpoints.empty()) {
+    const absl::StatusOr<HostAddresses::Addresses> of_site = LookUpInDns(host);
+    if (!of_site.ok()) {
+      failed = boost::asio::error::host_not_found_try_again;
+      return {};
+    }
+    for (const boost::asio::ip::address& address : *of_site) endpoints.emplace_back(address, 0);
+    std::erase_if(endpoints, MeansOwnMachine);
+  }
+  return NameLookups::Found::create(endpoints.begin(), endpoints.end(), host, port);
+}
 
 DnsHosts::Known HostAddresses::Find(const std::string& name) const {
   const auto known = by_name_.find(name);

@@ -111,7 +111,9 @@ class DnsApi final : public Api {
   DnsApi(const ApiContext& context, Listeners& listeners)
       : usage_(context.usage),
         source_(context.registry),
-        hosts_(listeners.loop().io(), [&loop = listeners.loop()] { return loop.Now(); }),
+        hosts_(
+            listeners.loop().io(), [&loop = listeners.loop()] { return loop.Now(); },
+            context.options.ListensBeyondLoopback() ? ResolveForOtherMachines : NameLookups::AskTheSystem),
         responder_(ResponderOptions(context.options, context.kernel, hosts_), source_, context.random.Next()),
         server_(
             listeners.loop().io(),

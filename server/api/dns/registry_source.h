@@ -29,9 +29,11 @@ class RegistryDnsSource final : public DnsSource {
       failed.set_state(v1::INSTANCE_STATE_CRITICAL);
       return visit(failed);
     };
-    registry_.Visit({name_space, service}, show);
+    RegistryScope scope{.name_space = name_space, .service = service, .as_shown = true};
+    registry_.Visit(scope, show);
     // DNS has no rights, so whoever may register `WEB` must not add to the answers for an existing `web`.
-    if (!exists) registry_.Visit({name_space, service, /*ignores_case=*/true}, show);
+    scope.ignores_case = true;
+    if (!exists) registry_.Visit(scope, show);
   }
   Version VersionOf(const std::string& name_space, const std::string& service) const override {
     failing_.Refresh();

@@ -75,7 +75,7 @@ class Composer {
     size_t count = 0;
     for (const Entry* entry : page.entries) {
       if (!Shows(*entry)) continue;
-      ++counts_[ShownStatus(entry->instance->shown)];
+      ++counts_[entry->ListedStatus()];
       ++count;
     }
     return count;
@@ -120,7 +120,7 @@ class Composer {
     std::string text;
     for (const Entry* entry : page.entries) {
       if (!Shows(*entry)) continue;
-      AppendInstance(format_, entry->instance->shown, entry->action, &text);
+      AppendInstance(format_, entry->instance->whole(), entry->action, entry->is_standby, &text);
       ++budget_.instances;
     }
     return CompressPart(text);
@@ -131,7 +131,9 @@ class Composer {
       const auto found = at->second.entries.find(question_.name);
       if (found == at->second.entries.end() || !Shows(found->second) || !Shows(*found->second.page)) continue;
       std::string text;
-      AppendInstance(format_, found->second.instance->shown, found->second.action, &text);
+      // Owners and deploy tools read one instance, and callers do not. So a standby has its own status here.
+      AppendInstance(format_, found->second.instance->whole(), found->second.action, /*is_standby=*/false,
+                     &text);
       ++budget_.instances;
       const Frame frame = RootFrame(format_, "instance");
       body_.Add(frame.begin);

@@ -12,13 +12,14 @@
 #include <string>
 #include <string_view>
 
+#include "common/instance/conventions.h"
 #include "proto/cairn/v1/registry.pb.h"
 #include "server/services/registry/vips.h"
 
 namespace cairn::server::eureka {
 
 // The keys of metadata that hold Eureka's own fields. A field with its default value has no key.
-inline constexpr char kHostKey[] = "eureka-host";
+inline constexpr const char* kHostKey = meaning::kEurekaHostKey;
 inline constexpr char kStatusKey[] = "eureka-status";  // if CRITICAL means another status than DOWN
 inline constexpr char kDirtyKey[] = "eureka-dirty";    // Every registration through this API has it.
 inline constexpr char kRenewalKey[] = "eureka-renewal";
@@ -57,6 +58,12 @@ inline constexpr PortField kPortFields[] = {{"port", "http", "eureka-port", 80, 
 enum class InstanceStatus : uint8_t { kDown, kOutOfService, kStarting, kUnknown, kUp };
 inline constexpr std::array<std::string_view, 5> kStatusNames = {"DOWN", "OUT_OF_SERVICE", "STARTING",
                                                                  "UNKNOWN", "UP"};
+
+// The status of a standby in the lists that callers choose from. Spring reports the status of its own entry
+// at /actuator/health. OUT_OF_SERVICE or DOWN would give 503 there, and a probe would restart the standby.
+inline constexpr InstanceStatus kStandbyStatus = InstanceStatus::kStarting;
+// The key of metadata that tells a person why a standby has that status.
+inline constexpr char kStandbyKey[] = "cairn-standby";
 
 // The note of a manual CRITICAL that stands for the override UNKNOWN.
 inline constexpr char kUnknownNote[] = "Eureka status UNKNOWN";

@@ -11,10 +11,10 @@
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
 #include "common/formats/json_reader.h"
+#include "common/instance/conventions.h"
 #include "common/message_text.h"
 #include "common/names/limits.h"
 #include "server/api/eureka/xml_reader.h"
-#include "server/services/registry/plain_metadata.h"
 
 namespace cairn::server::eureka {
 namespace {
@@ -123,7 +123,7 @@ class InstanceReader {
     if (metadata == nullptr) return;
     for (const Node& pair : metadata->children) {
       if (!pair.IsNull() && !IsHiddenKey(pair.key))
-        SetMetadata(pair.key, TextOf(&pair, pair.key), &instance_);
+        meaning::SetMetadata(pair.key, TextOf(&pair, pair.key), &instance_);
     }
   }
 

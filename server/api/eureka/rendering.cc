@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
 #include "common/escapes.h"
+#include "common/instance/ports.h"
 #include "common/names/check_url.h"
 #include "common/names/checks.h"
 #include "common/names/limits.h"
@@ -51,10 +52,29 @@ std::string HealthUrlOf(const v1::Instance& instance) {
     url.port = static_cast<uint16_t>(PortOf(*check, instance));
     url.path = check->http().path().empty() ? "/" : check->http().path();
   } else if (!instance.ports().empty()) {
-    url.tls = instance.ports(0).name() == "https";
-    url.port = static_cast<uint16_t>(instance.ports(0).number());
+    url.tls = meaning::MainPortHasTls(instance);
+    url.port = static_cast<uint16_t>(meaning::MainPortOf(instance));
   }
   return absl::StrCat(url.tls ? "https://" : "http://", url.HostPort(), url.path);
+}
+
+struct ShownPort {
+  int64_t number;
+  bool is_enabled;
+};
+
+// Spring's callers take `securePort` if it is enabled, and other callers take `port`. So a second port of
+// another API is enabled only if its name is "http" or "https". Any other could be a port for metrics.
+ShownPort ShownPortOf(const v1::Instance& instance, const PortField& field) {
+  const uint32_t named = meaning::PortNamed(instance, field.registry_name);
+  const uint32_t main = meaning::MainPortOf(instance);
+  if (!IsEurekaClient(instance) && main != 0) {
+    if (meaning::MainPortHasTls(instance) == field.is_secure) return {main, true};
+    // Prometheus reads the number of `port` even if it is disabled.
+    if (!field.is_secure && (named == 0 || named == main)) return {main, false};
+  }
+  if (named != 0) return {named, true};
+  return {StoredNumber(instance, field.disabled_key, field.default_number, registry_limits::kMaxPort), false};
 }
 
 // Writes the fields of one instance in either format.
@@ -62,7 +82,7 @@ class InstanceWriter {
  public:
   InstanceWriter(Format format, std::string* out) : is_json_(format == Format::kJson), out_(*out) {}
 
-  void Write(const v1::Instance& instance, Action action) {
+  void Write(const v1::Instance& instance, Action action, bool is_standby) {
     constexpr std::string_view kActions[] = {"ADDED", "MODIFIED", "DELETED"};
     constexpr int64_t kMaxInt = std::numeric_limits<int32_t>::max();
     out_ += is_json_ ? "{" : "<instance>";
@@ -70,7 +90,7 @@ class InstanceWriter {
     Text("hostName", StoredText(instance, kHostKey, instance.address()));
     Text("app", absl::AsciiStrToUpper(instance.service()));
     Text("ipAddr", instance.address());
-    Text("status", NameOf(ShownStatus(instance)));
+    Text("status", NameOf(is_standby ? kStandbyStatus : ShownStatus(instance)));
     Text(is_json_ ? "overriddenStatus" : "overriddenstatus",
          NameOf(OverrideOf(instance).value_or(InstanceStatus::kUnknown)));
     for (const PortField& port : kPortFields) WritePort(instance, port);
@@ -86,7 +106,7 @@ class InstanceWriter {
          {"registrationTimestamp", "lastRenewalTimestamp", "evictionTimestamp", "serviceUpTimestamp"})
       Number(name, 0);
     Close("leaseInfo");
-    WriteMetadata(instance);
+    WriteMetadata(instance, is_standby);
     for (const PlainField& field : kPlainFields) {
       if (const std::string_view text = StoredText(instance, field.key); !text.empty())
         Text(field.name, text);
@@ -106,15 +126,8 @@ class InstanceWriter {
  private:
   using Pairs = std::map<std::string_view, std::string_view>;
 
-  // `securePort` is the port named "https", and `port` is the first of the others.
   void WritePort(const v1::Instance& instance, const PortField& field) {
-    const auto port =
-        std::find_if(instance.ports().begin(), instance.ports().end(),
-                     [&field](const v1::Port& one) { return (one.name() == "https") == field.is_secure; });
-    const bool is_enabled = port != instance.ports().end();
-    const int64_t number = is_enabled ? port->number()
-                                      : StoredNumber(instance, field.disabled_key, field.default_number,
-                                                     registry_limits::kMaxPort);
+    const auto [number, is_enabled] = ShownPortOf(instance, field);
     const char* enabled = is_enabled ? "true" : "false";
     if (!is_json_)
       return absl::StrAppend(&out_, "<", field.name, " enabled=\"", enabled, "\">", number, "</", field.name,
@@ -149,12 +162,12 @@ class InstanceWriter {
     Close("dataCenterInfo");
   }
 
-  void WriteMetadata(const v1::Instance& instance) {
-    Pairs pairs;
-    const std::string weight = std::to_string(instance.weight());
-    if (!instance.zone().empty()) pairs.emplace("zone", instance.zone());
-    if (!instance.version().empty()) pairs.emplace("version", instance.version());
-    if (instance.has_weight()) pairs.emplace("weight", weight);
+  void WriteMetadata(const v1::Instance& instance, bool is_standby) {
+    const auto fields = meaning::FieldsAsMetadata(instance);
+    Pairs pairs(fields.begin(), fields.end());
+    // Eureka's own clients have Amazon's zone in dataCenterInfo.
+    if (IsEurekaClient(instance) && instance.zone().empty()) pairs.erase("zone");
+    if (is_standby) pairs.emplace(kStandbyKey, "true");
     for (const auto& [key, value] : instance.metadata()) pairs.emplace(key, value);
     WritePairs(pairs);
   }
@@ -245,9 +258,10 @@ Frame RootFrame(Format format, std::string_view name) {
   return {absl::StrCat("{\"", ToAbsl(name), "\":"), "}"};
 }
 
-void AppendInstance(Format format, const v1::Instance& instance, Action action, std::string* out) {
+void AppendInstance(Format format, const v1::Instance& instance, Action action, bool is_standby,
+                    std::string* out) {
   if (!out->empty()) *out += SeparatorOf(format);
-  InstanceWriter(format, out).Write(instance, action);
+  InstanceWriter(format, out).Write(instance, action, is_standby);
 }
 
 }  // namespace cairn::server::eureka

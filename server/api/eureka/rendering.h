@@ -41,7 +41,9 @@ Frame RootFrame(Format format, std::string_view name);
 inline std::string_view SeparatorOf(Format format) { return format == Format::kJson ? "," : ""; }
 
 // Appends one element of a list of instances, after a separator if `out` is not empty.
-void AppendInstance(Format format, const v1::Instance& instance, Action action, std::string* out);
+// `instance` is the form that was registered.
+void AppendInstance(Format format, const v1::Instance& instance, Action action, bool is_standby,
+                    std::string* out);
 
 }  // namespace cairn::server::eureka
 

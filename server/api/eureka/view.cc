@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "common/absl_view.h"
+#include "common/instance/calls.h"
 #include "common/names/names.h"
 
 namespace cairn::server::eureka {
@@ -61,6 +63,33 @@ void MarkChanged(Entry& entry, Action action, absl::Duration recent_until) {
   entry.page->DropParts();
 }
 
+// A caller finds instances by a VIP, and sees only the services that it may read. An instance therefore
+// stands by only for those that every such caller also gets.
+void MarkStandbys(Application& application, absl::Duration recent_until) {
+  using Group = std::tuple<std::string_view, std::string, std::string>;
+  std::map<Group, meaning::BestRank> groups;
+  std::vector<std::pair<Entry*, const meaning::BestRank*>> listed;
+  for (auto& [id, entry] : application.entries) {
+    if (entry.action == Action::kDeleted) continue;
+    const v1::Instance& shown = entry.instance->shown;
+    const auto vips = [&shown](const char* key) {
+      return absl::AsciiStrToLower(ToAbsl(StoredText(shown, key, shown.service())));
+    };
+    meaning::BestRank& best = groups[Group(shown.service(), vips(kVipKey), vips(kSecureVipKey))];
+    if (ShownStatus(shown) == InstanceStatus::kUp) best.Add(meaning::Rank::Of(shown));
+    listed.emplace_back(&entry, &best);
+  }
+  for (const auto& [entry, best] : listed) {
+    const v1::Instance& shown = entry->instance->shown;
+    const bool is_standby =
+        ShownStatus(shown) == InstanceStatus::kUp && best->IsStandby(meaning::Rank::Of(shown));
+    if (std::exchange(entry->is_standby, is_standby) == is_standby) continue;
+    // An instance that this update has added stays ADDED.
+    MarkChanged(*entry, entry->changed_in == entry->seen_in ? entry->action : Action::kModified,
+                recent_until);
+  }
+}
+
 void CountAgain(Page& page) {
   page.is_changed = false;
   page.counts = {};
@@ -69,7 +98,7 @@ void CountAgain(Page& page) {
   for (const Entry* entry : page.entries) {
     for (const ListKind kind : {ListKind::kFull, ListKind::kDelta})
       page.sizes[static_cast<size_t>(kind)] += entry->IsIn(kind) ? 1 : 0;
-    if (entry->IsIn(ListKind::kFull)) ++page.counts[ShownStatus(entry->instance->shown)];
+    if (entry->IsIn(ListKind::kFull)) ++page.counts[entry->ListedStatus()];
     if (entry->is_recent) page.first_expiry = std::min(page.first_expiry, entry->recent_until);
   }
 }
@@ -138,16 +167,21 @@ void View::Update(absl::Duration now) {
 }
 
 void View::UpdateApplication(Application& application, absl::Duration recent_until) {
+  bool may_have_standbys = false;
   for (const std::string& service : application.services) {
     registry_.Visit(ScopeOf(service), [&](const v1::Instance& instance) {
       Entry& entry = application.entries[instance.id()];
       if (std::exchange(entry.seen_in, updates_) == updates_) return true;
       const bool is_listed = entry.instance != nullptr && entry.action != Action::kDeleted;
-      if (is_listed && &entry.instance->whole() == &instance) return true;
-      entry.instance = registry_.FindInstance(kDefaultNamespace, service, instance.id());
-      if (entry.page != nullptr) entry.page->DropParts();
-      MoveToPageOf(service, application, entry);
-      MarkChanged(entry, is_listed ? Action::kModified : Action::kAdded, recent_until);
+      if (!is_listed || &entry.instance->whole() != &instance) {
+        entry.instance = registry_.FindInstance(kDefaultNamespace, service, instance.id());
+        entry.changed_in = updates_;
+        if (entry.page != nullptr) entry.page->DropParts();
+        MoveToPageOf(service, application, entry);
+        MarkChanged(entry, is_listed ? Action::kModified : Action::kAdded, recent_until);
+      }
+      may_have_standbys = may_have_standbys || entry.is_standby ||
+                          meaning::Rank::Of(entry.instance->shown) != meaning::Rank();
       return true;
     });
   }
@@ -156,6 +190,7 @@ void View::UpdateApplication(Application& application, absl::Duration recent_unt
     MarkChanged(entry, Action::kDeleted, recent_until);
     removed_bytes_[recent_until] += kMemoryOfEntry + 2 * entry.instance->encoded.size();
   }
+  if (may_have_standbys) MarkStandbys(application, recent_until);
 }
 
 bool View::Expire(absl::Duration now) {

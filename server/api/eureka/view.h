@@ -35,14 +35,17 @@ struct Page;
 
 struct Entry {
   bool IsIn(ListKind kind) const { return kind == ListKind::kFull ? action != Action::kDeleted : is_recent; }
+  InstanceStatus ListedStatus() const { return is_standby ? kStandbyStatus : ShownStatus(instance->shown); }
 
   CatalogInstancePtr instance;  // the last form of a removed instance
   Page* page = nullptr;
   size_t metadata_bytes = 0;
   absl::Duration recent_until;  // by the loop's clock
   uint64_t seen_in = 0;         // the number of an update
+  uint64_t changed_in = 0;      // likewise
   Action action = Action::kAdded;
   bool is_recent = false;
+  bool is_standby = false;  // It is healthy, and so is a better instance with the same service and VIPs.
 };
 
 struct Page {

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/instance/conventions.h"
 #include "common/message_text.h"
 #include "common/names/names.h"
 #include "common/utf8.h"
@@ -18,7 +19,6 @@
 #include "server/api/eureka/registration.h"
 #include "server/core/kernel/client_status.h"
 #include "server/services/registry/catalog.h"
-#include "server/services/registry/plain_metadata.h"
 #include "server/services/registry/registry.h"
 #include "server/wire/http/http_error.h"
 
@@ -170,7 +170,7 @@ class Change : public std::enable_shared_from_this<Change> {
       if (stored->shown.expired()) return reply_(EmptyResponse(404));
       v1::Instance instance = stored->whole();
       instance.set_state(stored->reported);
-      for (const auto& [key, value] : pairs) SetMetadata(key, value, &instance);
+      for (const auto& [key, value] : pairs) meaning::SetMetadata(key, value, &instance);
       Replace(stored, std::move(instance), [this] { Succeed(); });
     });
   }

@@ -44,7 +44,8 @@ XdsResource XdsResource::Of(rpc::SharedBytes bytes) {
 
 std::vector<const v1::Instance*> RegisteredInstances(const Registry& registry, const XdsServiceName& name) {
   std::vector<const v1::Instance*> registered;
-  registry.Visit({name.name_space, name.service}, [&registered](const v1::Instance& instance) {
+  const RegistryScope scope{.name_space = name.name_space, .service = name.service, .as_shown = true};
+  registry.Visit(scope, [&registered](const v1::Instance& instance) {
     registered.push_back(&instance);
     return true;
   });

@@ -11,10 +11,10 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/balance/zone_first.h"
-#include "common/names/limits.h"
+#include "common/instance/calls.h"
+#include "common/instance/ports.h"
 #include "server/api/xds/xds_limits.h"
 #include "storage/tables/registry/instance_record.h"
 
@@ -33,28 +33,14 @@ std::string CanonicalIp(const std::string& address) {
              : inet_ntop(AF_INET6, &parsed, text, sizeof text);
 }
 
-// Returns 0 unless the metadata has a port's number under this key.
-uint32_t PortInMetadata(const v1::Instance& instance, const std::string& key) {
-  const auto found = instance.metadata().find(key);
-  uint32_t number = 0;
-  const bool is_number = found != instance.metadata().end() && absl::SimpleAtoi(found->second, &number);
-  return is_number && number <= registry_limits::kMaxPort ? number : 0;
-}
-
-// Spring's gRPC starters register the HTTP port, and put the gRPC port under one of these keys.
-uint32_t SpringGrpcPort(const v1::Instance& instance) {
-  const uint32_t number = PortInMetadata(instance, "gRPC_port");
-  return number != 0 ? number : PortInMetadata(instance, "gRPC.port");
-}
-
 // Returns 0 if the instance lacks the port.
 uint32_t NumberOfPort(const v1::Instance& instance, const std::string& name, bool for_grpc) {
-  const uint32_t grpc_port = name.empty() && for_grpc ? SpringGrpcPort(instance) : 0;
-  if (grpc_port != 0) return grpc_port;
-  for (const v1::Port& port : instance.ports()) {
-    if (name.empty() || port.name() == name) return port.number();
+  if (!name.empty()) {
+    const uint32_t named = meaning::PortNamed(instance, name);
+    return named != 0 ? named : meaning::PortInMetadata(instance, name);
   }
-  return PortInMetadata(instance, name);
+  const uint32_t grpc_port = for_grpc ? meaning::OwnGrpcPortOf(instance) : 0;
+  return grpc_port != 0 ? grpc_port : meaning::MainPortOf(instance);
 }
 
 XdsInstances::Instance ReadInstance(const v1::Instance& instance, const XdsSettings& settings,
@@ -63,7 +49,7 @@ XdsInstances::Instance ReadInstance(const v1::Instance& instance, const XdsSetti
           .zone = instance.zone(),
           .version = instance.version(),
           .port = NumberOfPort(instance, settings.port, for_grpc),
-          .weight = instance.has_weight() ? instance.weight() : 1,
+          .weight = meaning::WeightOf(instance),
           .priority = instance.priority(),
           .healthy = storage::IsHealthy(instance.state())};
 }
@@ -129,10 +115,11 @@ size_t AddTier(const InstanceList& tier, double share, XdsPolicy policy, const s
 // Each version of a split has priorities of its own. Clients reject a gap in their numbers.
 PriorityLevels LevelsOf(const XdsInstances& all, const XdsSettings& settings, XdsPolicy policy,
                         const std::string& zone) {
-  std::map<std::string, std::map<std::pair<bool, uint32_t>, InstanceList>> versions;
+  std::map<std::string, std::map<meaning::Rank, InstanceList>> versions;
   for (const XdsInstances::Instance& instance : all.instances) {
-    versions[all.is_split ? instance.version : std::string()][{instance.weight == 0, instance.priority}]
-        .push_back(&instance);
+    versions[all.is_split ? instance.version : std::string()]
+            [meaning::Rank::Of(instance.weight, instance.priority)]
+                .push_back(&instance);
   }
   PriorityLevels levels;
   for (const auto& [version, tiers] : versions) {
@@ -198,7 +185,7 @@ void AddWeightedLevel(const std::vector<SharedEndpoint>& endpoints, double total
 
 }  // namespace
 
-bool HasOwnGrpcPort(const v1::Instance& instance) { return SpringGrpcPort(instance) != 0; }
+bool HasOwnGrpcPort(const v1::Instance& instance) { return meaning::OwnGrpcPortOf(instance) != 0; }
 
 XdsInstances XdsInstances::Of(std::span<const v1::Instance* const> registered, const XdsSettings& settings,
                               bool for_grpc) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/instance/calls.h"
 #include "common/message_text.h"
 #include "common/names/names.h"
 #include "common/zookeeper/acl.h"
@@ -51,10 +52,9 @@ bool MatchesNode(const server::CatalogInstance& stored, const v1::Instance& want
     const auto found = shown.metadata().find(pair.first);
     return found != shown.metadata().end() && found->second == pair.second;
   };
-  const auto weight_of = [](const v1::Instance& one) { return one.has_weight() ? one.weight() : 1; };
   return stored.reported == wanted.state() && shown.address() == wanted.address() &&
          shown.zone() == wanted.zone() && shown.version() == wanted.version() &&
-         weight_of(shown) == weight_of(wanted) &&
+         meaning::WeightOf(shown) == meaning::WeightOf(wanted) &&
          std::equal(shown.ports().begin(), shown.ports().end(), wanted.ports().begin(), wanted.ports().end(),
                     same_port) &&
          shown.metadata().size() == wanted.metadata().size() &&

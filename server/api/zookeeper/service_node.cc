@@ -7,10 +7,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/formats/json_reader.h"
+#include "common/instance/conventions.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
 #include "common/zookeeper/paths.h"
-#include "server/services/registry/plain_metadata.h"
 
 namespace cairn::zookeeper {
 namespace {
@@ -111,7 +111,7 @@ absl::StatusOr<v1::Instance> ParseServiceNode(const std::string& path, std::stri
   if (metadata != nullptr) {
     for (const formats::Node& pair : metadata->children) {
       if (instance.metadata().size() == registry_limits::kMetadataPairs) break;
-      if (IsMirroredPair(pair)) server::SetMetadata(pair.key, pair.text, &instance);
+      if (IsMirroredPair(pair)) meaning::SetMetadata(pair.key, pair.text, &instance);
     }
   }
   if (absl::Status status = server::CheckRegistration(instance); !status.ok()) return status;

@@ -55,9 +55,6 @@ absl::Status OfferCertificate(const KeyFetcher::Options& options, asio::ssl::con
 }
 
 std::string RequestText(const DocumentRequest& request, const CheckUrl& url, std::string headers) {
-  // Some providers build the issuer's URL from this header, so it must not have the default port.
-  const std::string host =
-      url.port == 443 ? url.HostPort().substr(0, url.HostPort().rfind(':')) : url.HostPort();
   if (!request.basic_login.empty())
     absl::StrAppend(&headers, "Authorization: Basic ", absl::Base64Escape(request.basic_login), "\r\n");
   if (!request.form.empty()) {
@@ -65,7 +62,7 @@ std::string RequestText(const DocumentRequest& request, const CheckUrl& url, std
                     request.form.size(), "\r\n");
   }
   return absl::StrCat(request.form.empty() ? "GET " : "POST ", url.path.empty() ? "/" : url.path,
-                      " HTTP/1.1\r\nHost: ", host,
+                      " HTTP/1.1\r\nHost: ", url.HostHeader(),
                       "\r\nUser-Agent: cairn\r\nAccept: application/json, "
                       "application/jwk-set+json\r\nConnection: close\r\n",
                       headers, "\r\n", request.form);

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "common/absl_view.h"
 #include "common/check.h"
+#include "common/instance/conventions.h"
 #include "common/names/checks.h"
 #include "proto/internal/registry.pb.h"
 #include "server/services/registry/registry.h"
@@ -53,8 +54,10 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
   auto instance = std::make_shared<CatalogInstance>();
   instance->encoded = storage::EncodeInstance(record, mod_revision);
   if (!instance->shown.ParseFromString(instance->encoded)) return nullptr;
-  if (HasSecrets(instance->shown)) {
-    instance->with_secrets = std::make_unique<const cairn::v1::Instance>(instance->shown);
+  const meaning::ImpliedFields implied(instance->shown);
+  if (HasSecrets(instance->shown) || !implied.empty()) {
+    instance->registered = std::make_unique<const cairn::v1::Instance>(instance->shown);
+    implied.WriteTo(&instance->shown);
     RedactSecrets(&instance->shown);
     instance->encoded = instance->shown.SerializeAsString();
   }

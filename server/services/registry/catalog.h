@@ -41,13 +41,14 @@ struct CatalogTtlCheck {
 struct CatalogInstance {
   cairn::v1::Instance shown;
   std::string encoded;  // `shown`, serialized
-  // `shown` with the headers and bodies of its checks; nullptr if it has none.
-  std::unique_ptr<const cairn::v1::Instance> with_secrets;
+  // Null if it equals `shown`. It has the headers and bodies of the checks, and lacks the implied fields
+  // (common/instance/conventions.h).
+  std::unique_ptr<const cairn::v1::Instance> registered;
   int64_t lease = 0;  // 0: permanent
   cairn::v1::InstanceState reported = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
   std::vector<CatalogTtlCheck> ttl_checks;
 
-  const cairn::v1::Instance& whole() const { return with_secrets != nullptr ? *with_secrets : shown; }
+  const cairn::v1::Instance& whole() const { return registered != nullptr ? *registered : shown; }
   storage::Revision mod_revision() const { return storage::Revision(shown.mod_revision()); }
 };
 using CatalogInstancePtr = std::shared_ptr<const CatalogInstance>;

@@ -34,7 +34,7 @@ absl::Duration CommandPacer::CostOf(const internal::RegistryCommand& command) co
       key == nullptr ? nullptr : catalog_.FindInstance(key->namespace_(), key->service(), key->id());
   if (stored != nullptr) {
     // `encoded` lacks the headers and bodies of checks.
-    bytes += stored->with_secrets == nullptr ? stored->encoded.size() : stored->with_secrets->ByteSizeLong();
+    bytes += stored->registered == nullptr ? stored->encoded.size() : stored->registered->ByteSizeLong();
     if (command.has_register_() || command.has_deregister()) checks += stored->shown.checks_size();
   }
   return kCostPerCommand + kCostPerCheck * checks + kCostPerByte * static_cast<int64_t>(bytes);

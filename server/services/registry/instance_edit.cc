@@ -3,6 +3,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "common/instance/calls.h"
+#include "common/instance/conventions.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
 
@@ -36,7 +38,9 @@ absl::Status CheckInstanceEdit(const v1::EditRequest& request) {
 
 bool ApplyInstanceEdit(const v1::EditRequest& request, v1::Instance* instance) {
   bool is_changed = false;
-  if (request.has_weight() && request.weight() != (instance->has_weight() ? instance->weight() : 1)) {
+  const bool has_other_weight = request.weight() != meaning::WeightOf(*instance) ||
+                                (!instance->has_weight() && meaning::ImpliedWeightOf(*instance) != 1);
+  if (request.has_weight() && has_other_weight) {
     instance->set_weight(request.weight());
     is_changed = true;
   }

@@ -6,6 +6,7 @@
 
 #include "common/balance/maglev.h"
 #include "common/balance/ring_hash.h"
+#include "common/instance/calls.h"
 #include "common/names/limits.h"
 #include "server/services/registry/selector.h"
 
@@ -83,12 +84,9 @@ void InstancePicks::Update(const CatalogService& service, const PickRequest& req
   for (const auto& [id, instance] : service.instances) {
     const cairn::v1::Instance& shown = instance->shown;
     if (!selector.Matches(shown)) continue;
-    balance::Candidate candidate{.id = id};
+    balance::Candidate candidate = meaning::CandidateOf(shown, IsHealthy(shown.state()));
     // Zone first keeps tables for each zone there is; of all of them only the caller's is needed.
-    if (!request.from_zone().empty() && shown.zone() == request.from_zone()) candidate.zone = shown.zone();
-    if (shown.has_weight()) candidate.weight = shown.weight();
-    candidate.priority = shown.priority();
-    candidate.eligible = IsHealthy(shown.state());
+    if (candidate.zone != request.from_zone()) candidate.zone.clear();
     candidates.push_back(std::move(candidate));
     kept->instances.push_back(instance);
   }

@@ -154,7 +154,7 @@ void RegistryService::Visit(const RegistryScope& scope,
   if (scope.ignores_case && !scope.service.empty()) {
     for (const CatalogService* service : catalog_.Spellings(scope.name_space, scope.service)) {
       for (const auto& [id, instance] : service->instances) {
-        if (!visit(instance->whole())) return;
+        if (!visit(scope.as_shown ? instance->shown : instance->whole())) return;
       }
     }
     return;
@@ -167,7 +167,7 @@ void RegistryService::Visit(const RegistryScope& scope,
           return false;
         }
         for (const auto& [id, instance] : service.instances) {
-          if (!visit(instance->whole())) return false;
+          if (!visit(scope.as_shown ? instance->shown : instance->whole())) return false;
         }
         return true;
       });

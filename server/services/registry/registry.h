@@ -39,6 +39,8 @@ struct RegistryScope {
   std::string name_space;     // empty = all namespaces
   std::string service;        // empty = all services of it
   bool ignores_case = false;  // `service` also means the services that differ in the case of ASCII letters.
+  // Visit() gives the instances as callers see them, and not as they were registered (see CatalogInstance).
+  bool as_shown = false;
 };
 
 // The namespace of node records. A record's service is the node's name, and its id is that name plus "/".

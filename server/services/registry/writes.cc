@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/instance/conventions.h"
 #include "common/names/checks.h"
 #include "common/names/first_release.h"
 #include "common/names/limits.h"
@@ -345,6 +346,7 @@ void RegistryService::ProposeOne(const Caller& caller, const InstanceId& instanc
                    Response response;
                    *response.mutable_header() = answerer.Header(result.revision);
                    response.mutable_instance()->ParseFromString(ParseResult(result).instance());
+                   meaning::ImpliedFields(response.instance()).WriteTo(response.mutable_instance());
                    RedactSecrets(response.mutable_instance());
                    done(std::move(response));
                  });

@@ -9,6 +9,6 @@ cairn_test(health_test
   LINK mvcc_store_disk cairn_health cairn_watch cairn_mvcc cairn_storage
   LABELS unit sanitized)
 cairn_test(prober_test
-  SOURCES asio_prober_test.cc grpc_exchange_test.cc
+  SOURCES ${unit}/common/http/answer_head_test.cc asio_prober_test.cc grpc_exchange_test.cc
   LINK cairn_prober PkgConfig::NGHTTP2 OpenSSL::SSL OpenSSL::Crypto
   LABELS unit sanitized threads)

@@ -1,6 +1,7 @@
 cairn_test(registry_catalog_test
   SOURCES
     catalog_test.cc
+    ${unit}/common/instance/meaning_test.cc
     ${unit}/common/names/names_test.cc
     heartbeat_batcher_test.cc
     picks_test.cc
