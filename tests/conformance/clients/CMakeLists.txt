@@ -21,8 +21,9 @@ client_test(haproxy)
 needs_packages(client_haproxy)
 
 client_test(jetcd)
+client_test(spring_calls)
 client_test(spring_cloud_consul)
 client_test(spring_cloud_netflix)
-needs_packages(client_jetcd client_spring_cloud_consul client_spring_cloud_netflix)
-set_tests_properties(client_jetcd client_spring_cloud_consul client_spring_cloud_netflix
+needs_packages(client_jetcd client_spring_calls client_spring_cloud_consul client_spring_cloud_netflix)
+set_tests_properties(client_jetcd client_spring_calls client_spring_cloud_consul client_spring_cloud_netflix
   PROPERTIES SKIP_REGULAR_EXPRESSION "needs Maven and a JDK" ENVIRONMENT_MODIFICATION PYTEST_ADDOPTS=set:-rs)

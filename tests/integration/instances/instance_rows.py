@@ -378,7 +378,13 @@ STATES = [
         gets_calls=False,
         operator=("Drain", {}),
     ),
-    Row("Standby by priority", "priority", {NATIVE: {"priority": 1}, AGENT: {"priority": 1}}, STANDS_BY, gets_calls=False),
+    Row(
+        "Standby by priority",
+        "priority",
+        {NATIVE: {"priority": 1}, AGENT: {"priority": 1}},
+        STANDS_BY,
+        gets_calls=False,
+    ),
     Row("Standby by weight 0", "weight", WEIGHT_ZERO, STANDS_BY, gets_calls=False),
     Row(
         "Standby by an edit",

@@ -12,7 +12,21 @@ from harness.auth import ask_http
 from harness.consul import ConsulApi
 from harness.eureka import Eureka
 from harness.xds import EDS, Ads
-from instance_rows import CONSUL, DNS, EUREKA, FILE, GOSSIP, LATER, LEFT_OUT, LISTED, NATIVE, ONLY_SRV, PORT, STANDBY, XDS
+from instance_rows import (
+    CONSUL,
+    DNS,
+    EUREKA,
+    FILE,
+    GOSSIP,
+    LATER,
+    LEFT_OUT,
+    LISTED,
+    NATIVE,
+    ONLY_SRV,
+    PORT,
+    STANDBY,
+    XDS,
+)
 
 OTHER_PORT = 8080  # of every instance but the subject
 MISSING = {"state": LEFT_OUT, "gets_calls": False}
@@ -182,7 +196,10 @@ class Dns:
 
     def read(self, namespace, service):
         domain = f"service.{namespace}.ns.cairn."
-        plain, tcp, https, grpc = f"{service}.{domain}", *(f"_{service}._{each}.{domain}" for each in ("tcp", "https", "grpc"))
+        plain, tcp, https, grpc = (
+            f"{service}.{domain}",
+            *(f"_{service}._{each}.{domain}" for each in ("tcp", "https", "grpc")),
+        )
         north, blue = f"{service}.service.north.zone.{namespace}.ns.cairn.", f"blue.{plain}"
         records = self._dig((plain, "A"), (tcp, "PTR"), *((name, "SRV") for name in (tcp, https, grpc, north, blue)))
 
@@ -249,8 +266,9 @@ class Xds:
 class RenderedFile:
     column = FILE
     INSTANCE = (
-        '"id": "{{CAIRN_ID}}", "host_port": "{{CAIRN_HOST_PORT}}", "weight": {{CAIRN_WEIGHT}}, "zone": "{{CAIRN_ZONE}}",'
-        ' "version": "{{CAIRN_VERSION}}", "rack": "{{CAIRN_META_rack}}", "tag": "{{#CAIRN_TAG_blue}}blue{{/CAIRN_TAG_blue}}",'
+        '"id": "{{CAIRN_ID}}", "host_port": "{{CAIRN_HOST_PORT}}", "weight": {{CAIRN_WEIGHT}},'
+        ' "zone": "{{CAIRN_ZONE}}", "version": "{{CAIRN_VERSION}}", "rack": "{{CAIRN_META_rack}}",'
+        ' "tag": "{{#CAIRN_TAG_blue}}blue{{/CAIRN_TAG_blue}}",'
         ' "tls": "{{#CAIRN_TLS}}yes{{/CAIRN_TLS}}", "standby": "{{#CAIRN_STANDBY}}yes{{/CAIRN_STANDBY}}"'
     )
 

@@ -11,8 +11,9 @@ import sys
 import textwrap
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TESTS), str(TESTS / "released")]
+sys.path[:0] = [str(TESTS), str(TESTS / "released"), str(TESTS / "integration/instances")]
 
+import instance_page  # noqa: E402
 import messages  # noqa: E402
 from harness import find_build_directory, find_server  # noqa: E402
 from interface_lists import help_entries  # noqa: E402
@@ -248,11 +249,17 @@ def metrics(cairnd, cairn):
     )
 
 
+def instances():
+    title = "An instance in each API"
+    return page(title, "tests/integration/instances/instance_rows.py", *instance_page.blocks(paragraph, table))
+
+
 def pages(cairnd, cairn):
     """Returns a function that makes each page, by the file's name."""
     return {
         "calls.md": calls,
         "errors.md": errors,
+        "instances.md": instances,
         "settings.md": lambda: settings(cairnd),
         "commands.md": lambda: commands(cairn),
         "metrics.md": lambda: metrics(cairnd, cairn),

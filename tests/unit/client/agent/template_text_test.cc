@@ -137,7 +137,7 @@ TEST(TemplateTextTest, DepthAndModifiersAreLimited) {
 TEST(InstanceValueTest, CannotAddALineToAFile) {
   v1::Instance instance;
   (*instance.mutable_metadata())["rack"] = "12\r\n  server other 10.0.0.9:80";
-  EXPECT_EQ(InstanceValue(instance, "CAIRN_META_rack"), "12__  server other 10.0.0.9:80");
+  EXPECT_EQ(InstanceValue({&instance, /*weight=*/1}, "CAIRN_META_rack"), "12__  server other 10.0.0.9:80");
 }
 
 }  // namespace
