@@ -27,11 +27,15 @@ std::string PlainName(const std::string& name) { return absl::AsciiStrToLower(ab
 
 using Packet = std::unique_ptr<ldns_pkt, void (*)(ldns_pkt*)>;
 
-// The C library follows all options of resolv.conf, and retries over TCP. `ask` is res_nquery, or res_nsearch
-// to try the search domains too. The packet is null if the name has no such records.
-absl::StatusOr<Packet> AskNameServers(decltype(&res_nquery) ask, const std::string& name, ns_type type) {
+// The C library follows all options of resolv.conf, and retries over TCP. The packet is null if the name has
+// no such records.
+absl::StatusOr<Packet> AskNameServers(const std::string& name, ns_type type) {
   struct __res_state state = {};
   if (res_ninit(&state) != 0) return absl::UnavailableError("the settings of DNS cannot be read");
+  // A host may have a short name. A DNS query waits for its addresses, so each name server gets one second.
+  const bool is_host = type != ns_t_srv;
+  if (is_host) state.retrans = state.retry = 1;
+  const auto ask = is_host ? res_nsearch : res_nquery;
   std::vector<uint8_t> answer(kDnsTcpBytes);
   const int size = ask(&state, name.c_str(), ns_c_in, type, answer.data(), static_cast<int>(answer.size()));
   const bool has_no_records = state.res_h_errno == HOST_NOT_FOUND || state.res_h_errno == NO_DATA;
@@ -79,7 +83,7 @@ std::string SrvQuestion::RecordName() const {
 
 absl::StatusOr<std::vector<Url>> LookUpSrv(const SrvQuestion& question) {
   const std::string name = question.RecordName();
-  const absl::StatusOr<Packet> answer = AskNameServers(res_nquery, name, ns_t_srv);
+  const absl::StatusOr<Packet> answer = AskNameServers(name, ns_t_srv);
   if (!answer.ok()) return answer.status();
   std::set<Url> targets;
   for (const ldns_rr* record : RecordsIn(*answer, LDNS_RR_TYPE_SRV, kSrvTargetField)) {
@@ -99,7 +103,7 @@ absl::StatusOr<std::vector<Url>> LookUpSrv(const SrvQuestion& question) {
 absl::StatusOr<std::vector<boost::asio::ip::address>> LookUpInDns(const std::string& host) {
   std::vector<boost::asio::ip::address> addresses;
   for (const ns_type type : {ns_t_a, ns_t_aaaa}) {
-    const absl::StatusOr<Packet> answer = AskNameServers(res_nsearch, host, type);
+    const absl::StatusOr<Packet> answer = AskNameServers(host, type);
     // Some name servers fail only for AAAA.
     if (!answer.ok() && addresses.empty()) return answer.status();
     if (!answer.ok()) break;

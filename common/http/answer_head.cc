@@ -1,6 +1,7 @@
 #include "common/http/answer_head.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -8,16 +9,6 @@
 
 namespace cairn {
 namespace {
-
-// Removes one line from `text`, and returns it without its end. Returns nullopt if the line has no end yet.
-std::optional<std::string_view> TakeHeadLine(std::string_view* text) {
-  const size_t end = text->find('\n');
-  if (end == std::string_view::npos) return std::nullopt;
-  std::string_view line = text->substr(0, end);
-  text->remove_prefix(end + 1);
-  if (line.ends_with('\r')) line.remove_suffix(1);
-  return line;
-}
 
 // Removes one word from `text`, and the spaces after it.
 std::string_view TakeStatusWord(std::string_view* text) {
@@ -28,24 +19,47 @@ std::string_view TakeStatusWord(std::string_view* text) {
 
 }  // namespace
 
-std::optional<std::string> WithStrictHead(std::string_view received, bool only_location) {
+std::optional<std::string> AnswerHead::Add(std::string_view bytes) {
   constexpr std::string_view kBeginning = "HTTP/";
-  while (true) {
-    if (!kBeginning.starts_with(received.substr(0, kBeginning.size()))) return std::string(received);
-    std::optional<std::string_view> line = TakeHeadLine(&received);
-    if (!line.has_value()) return std::nullopt;
-    const std::string_view version = TakeStatusWord(&*line);
-    const std::string_view status = TakeStatusWord(&*line);
-    std::string head = absl::StrCat(ToAbsl(version), " ", ToAbsl(status), " ", ToAbsl(*line), "\r\n");
-    while ((line = TakeHeadLine(&received)).has_value() && !line->empty()) {
-      if (!only_location || absl::StartsWithIgnoreCase(ToAbsl(*line), "location:"))
-        absl::StrAppend(&head, ToAbsl(*line), "\r\n");
+  while (!bytes.empty()) {
+    const size_t size = std::min(bytes.find('\n'), bytes.size() - 1) + 1;
+    line_ += bytes.substr(0, size);
+    bytes.remove_prefix(size);
+    if (head_.empty() && !kBeginning.starts_with(std::string_view(line_).substr(0, kBeginning.size())))
+      return absl::StrCat(line_, ToAbsl(bytes));
+    if (!line_.ends_with('\n')) break;
+    std::string line = std::exchange(line_, {});
+    line.erase(line.find_last_not_of("\r\n") + 1);
+    if (head_.empty()) {
+      AddStatusLine(line);
+    } else if (!line.empty()) {
+      AddHeaderLine(line);
+    } else if (is_interim_) {
+      head_.clear();
+    } else {
+      return absl::StrCat(head_, "\r\n", ToAbsl(bytes));
     }
-    if (!line.has_value()) return std::nullopt;
-    // RFC 9110, section 15.2. After 101, the connection speaks another protocol.
-    const bool is_interim = status.size() == 3 && status.starts_with('1') && status != "101";
-    if (!is_interim) return absl::StrCat(head, "\r\n", ToAbsl(received));
   }
+  return std::nullopt;
+}
+
+void AnswerHead::AddStatusLine(std::string_view line) {
+  const std::string_view version = TakeStatusWord(&line);
+  const std::string_view status = TakeStatusWord(&line);
+  head_ = absl::StrCat(ToAbsl(version), " ", ToAbsl(status), " ", ToAbsl(line), "\r\n");
+  // RFC 9110, section 15.2. After 101, the connection speaks another protocol.
+  is_interim_ = status.size() == 3 && status.starts_with('1') && status != "101";
+  keeps_header_ = true;
+}
+
+void AnswerHead::AddHeaderLine(std::string_view line) {
+  const absl::string_view text = ToAbsl(line);
+  if (for_check_ && line.front() != ' ' && line.front() != '\t') {
+    // A line without a colon can be a crash report. It stays, so that the parser refuses it as curl does.
+    keeps_header_ = absl::StartsWithIgnoreCase(text, "location:") ||
+                    absl::StartsWithIgnoreCase(text, "content-length:") || !absl::StrContains(text, ':');
+  }
+  if (keeps_header_) absl::StrAppend(&head_, text, "\r\n");
 }
 
 }  // namespace cairn

@@ -24,6 +24,7 @@ using asio::awaitable;
 using boost::system::error_code;
 
 constexpr std::chrono::milliseconds kNextAddressDelay(250);
+constexpr uint32_t kHeadLimit = 64 << 10;  // with the interim answers
 constexpr absl::Duration kLookupLimitWithProxy = absl::Seconds(1);
 
 auto Into(error_code& error) { return asio::redirect_error(asio::use_awaitable, error); }
@@ -206,13 +207,14 @@ awaitable<bool> ClientConnection::Read(std::string* bytes) {
   co_return !error || Fail(Step::kRead, error);
 }
 
-awaitable<std::string> ClientConnection::ReadHead(size_t limit, bool only_location) {
-  std::string received;
-  while (received.size() <= limit) {
-    const bool has_more = co_await Read(&received);
+awaitable<std::string> ClientConnection::ReadHead(bool for_check) {
+  AnswerHead head(for_check);
+  for (size_t received = 0; received < kHeadLimit;) {
+    std::string bytes;
+    const bool has_more = co_await Read(&bytes);
     if (!has_more) co_return "";
-    if (std::optional<std::string> strict = WithStrictHead(received, only_location))
-      co_return *std::move(strict);
+    received += bytes.size();
+    if (std::optional<std::string> strict = head.Add(bytes)) co_return *std::move(strict);
   }
   Fail(Step::kRead, http::error::header_limit);
   co_return "";
@@ -221,12 +223,11 @@ awaitable<std::string> ClientConnection::ReadHead(size_t limit, bool only_locati
 awaitable<HttpAnswer> ClientConnection::Ask(std::string request, size_t body_limit) {
   const bool is_sent = co_await Write(std::move(request));
   if (!is_sent) co_return HttpAnswer();
-  const uint32_t head_limit = body_limit == 0 ? 16 << 10 : 64 << 10;
   http::response_parser<http::string_body> parser;
-  parser.header_limit(head_limit);
+  parser.header_limit(kHeadLimit);
   parser.body_limit(body_limit == 0 ? UINT64_MAX : body_limit);
   parser.skip(body_limit == 0);
-  std::string unparsed = co_await ReadHead(head_limit, /*only_location=*/body_limit == 0);
+  std::string unparsed = co_await ReadHead(/*for_check=*/body_limit == 0);
   if (unparsed.empty()) co_return HttpAnswer();
   for (error_code error; !parser.is_done();) {
     if (unparsed.empty() || error == http::error::need_more) {
@@ -240,7 +241,7 @@ awaitable<HttpAnswer> ClientConnection::Ask(std::string request, size_t body_lim
     error = {};
     unparsed.erase(0, parser.put(asio::buffer(unparsed), error));
     // The parser does not limit the lines between chunks.
-    if (unparsed.size() > head_limit) error = http::error::header_limit;
+    if (unparsed.size() > kHeadLimit) error = http::error::header_limit;
     if (error && error != http::error::need_more) {
       Fail(Step::kRead, error);
       co_return HttpAnswer();

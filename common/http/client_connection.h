@@ -94,8 +94,8 @@ class ClientConnection {
   Async<bool> Connect(std::vector<Endpoint> endpoints);
   Async<bool> OpenTunnel(const Route& route, const server::CheckUrl& proxy);
   Async<bool> StartTls(const Route& route);
-  // Returns the result of WithStrictHead, or an empty text after a failure. `limit` includes interim answers.
-  Async<std::string> ReadHead(size_t limit, bool only_location);
+  // Returns the result of AnswerHead, or an empty text after a failure.
+  Async<std::string> ReadHead(bool for_check);
 
   server::NameLookups& names_;
   const absl::Duration time_limit_;

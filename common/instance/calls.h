@@ -30,16 +30,27 @@ struct Rank {
 };
 
 // Finds the standbys among the instances that one caller chooses from.
+//
+// A held instance has failed, although it is shown as healthy. It must not keep calls from one that works.
 class BestRank {
  public:
   // Call it for each of those instances that the caller would take as healthy.
-  void Add(Rank rank) {
-    if (!best_.has_value() || rank < *best_) best_ = rank;
+  void Add(Rank rank, bool is_held) {
+    Lower(&of_all_, rank);
+    if (!is_held) Lower(&of_working_, rank);
   }
-  bool IsStandby(Rank rank) const { return best_.has_value() && *best_ < rank; }
+  bool IsStandby(Rank rank, bool is_held) const {
+    const std::optional<Rank>& best = is_held ? of_all_ : of_working_;
+    return best.has_value() && *best < rank;
+  }
 
  private:
-  std::optional<Rank> best_;
+  static void Lower(std::optional<Rank>* best, Rank rank) {
+    if (!best->has_value() || rank < **best) *best = rank;
+  }
+
+  std::optional<Rank> of_all_;
+  std::optional<Rank> of_working_;
 };
 
 inline balance::Candidate CandidateOf(const v1::Instance& instance, bool eligible) {

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "common/instance/calls.h"
 #include "common/instance/ports.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
+#include "common/url.h"
 #include "nlohmann/json.hpp"
 
 namespace cairn::meaning {
@@ -56,6 +58,21 @@ std::string ImpliedZoneOf(const v1::Instance& instance) {
   return zone.empty() ? AsZone(ConsulLocalityZoneOf(instance)) : zone;
 }
 
+uint32_t ImpliedWeightOf(const v1::Instance& registered) {
+  const uint32_t weight = UsualWeightOf(registered);
+  if (registered.state() != v1::INSTANCE_STATE_WARNING || HasEmptyConsulWeights(registered)) return weight;
+  // A warning must not raise a weight that an operator has lowered.
+  return std::min(weight, AsWeight(MetadataAt(registered, kConsulWarningWeightKey)).value_or(weight));
+}
+
+bool IsPlainHostName(const std::string& text) {
+  constexpr size_t kLongestHostName = 253;
+  const auto is_allowed = [](unsigned char c) {
+    return absl::ascii_isalnum(c) || c == '-' || c == '.' || c == '_';
+  };
+  return !text.empty() && text.size() <= kLongestHostName && std::ranges::all_of(text, is_allowed);
+}
+
 }  // namespace
 
 void SetMetadata(const std::string& key, const std::string& value, v1::Instance* instance) {
@@ -80,26 +97,30 @@ void SetMetadata(const std::string& key, const std::string& value, v1::Instance*
 
 bool IsConsulService(const v1::Instance& instance) {
   const size_t slash = instance.id().find('/');
-  if (slash == std::string::npos ||
+  const auto is_bare = [](const v1::Port& port) { return port.name().empty() && port.protocol().empty(); };
+  if (slash == std::string::npos || instance.ttl_s() != 0 || instance.priority() != 0 ||
+      instance.ports_size() > 1 || !std::ranges::all_of(instance.ports(), is_bare) ||
       server::NamespaceOrDefault(instance.namespace_()) != server::kDefaultNamespace)
     return false;
-  const auto is_bare = [](const v1::Port& port) { return port.name().empty() && port.protocol().empty(); };
-  const bool has_other_fields = instance.ttl_s() != 0 || instance.priority() != 0 ||
-                                !instance.zone().empty() || !instance.version().empty() ||
-                                instance.ports_size() > 1 || !std::ranges::all_of(instance.ports(), is_bare);
   // cairn's own commands give an IPv6 instance the id ADDRESS/PORT.
-  const bool is_address_and_port = absl::StrContains(instance.address(), ':') &&
-                                   instance.id().substr(slash + 1) == std::to_string(MainPortOf(instance));
-  return !has_other_fields && !is_address_and_port;
+  if (absl::StrContains(instance.address(), ':') &&
+      instance.id().substr(slash + 1) == std::to_string(MainPortOf(instance)))
+    return false;
+  // The id is NODE/ID. A node's name is its address, unless that address is stored.
+  const server::Url node{instance.id().substr(0, slash)};
+  return node.host == instance.address() || instance.metadata().contains(kConsulNodeAddressKey) ||
+         node.IsAddress();
 }
 
-uint32_t ImpliedWeightOf(const v1::Instance& registered) {
-  uint32_t weight = WeightOf(registered);
-  if (registered.metadata().empty() || !IsConsulService(registered)) return weight;
-  if (!registered.has_weight()) weight = AsWeight(MetadataAt(registered, kWeightKey)).value_or(weight);
-  if (registered.state() != v1::INSTANCE_STATE_WARNING) return weight;
-  // A warning must not raise a weight that an operator has lowered.
-  return std::min(weight, AsWeight(MetadataAt(registered, kConsulWarningWeightKey)).value_or(weight));
+bool HasEmptyConsulWeights(const v1::Instance& registered) {
+  return WeightOf(registered) == 0 && MetadataAt(registered, kConsulWarningWeightKey) == "0" &&
+         registered.metadata().contains(kConsulNodeAddressKey);
+}
+
+uint32_t UsualWeightOf(const v1::Instance& registered) {
+  if (registered.has_weight() && !HasEmptyConsulWeights(registered)) return registered.weight();
+  const std::optional<uint32_t> weight = AsWeight(MetadataAt(registered, kWeightKey));
+  return weight.has_value() && IsConsulService(registered) ? *weight : 1;
 }
 
 ImpliedFields::ImpliedFields(const v1::Instance& registered)
@@ -107,7 +128,7 @@ ImpliedFields::ImpliedFields(const v1::Instance& registered)
       weight_(ImpliedWeightOf(registered)),
       changes_weight_(weight_ != WeightOf(registered)) {
   if (!IsConsulService(registered)) return;
-  version_ = AsVersion(MetadataAt(registered, kVersionKey));
+  if (registered.version().empty()) version_ = AsVersion(MetadataAt(registered, kVersionKey));
   has_tls_ = MainPortHasTls(registered);
 }
 
@@ -133,7 +154,10 @@ std::vector<std::pair<std::string_view, std::string>> FieldsAsMetadata(const v1:
 
 const std::string& HostToCall(const v1::Instance& instance) {
   const std::string& host = MetadataAt(instance, kEurekaHostKey);
-  return !host.empty() && MainPortHasTls(instance) ? host : instance.address();
+  // Eureka takes any text as a host name, and Consul's callers print their address into files.
+  const bool is_needed =
+      IsPlainHostName(host) && instance.metadata().contains(kEurekaDirtyKey) && MainPortHasTls(instance);
+  return is_needed ? host : instance.address();
 }
 
 }  // namespace cairn::meaning

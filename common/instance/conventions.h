@@ -19,10 +19,12 @@ namespace cairn::meaning {
 
 // The keys of metadata under which the APIs store fields that matter to other callers too.
 inline constexpr char kConsulDescriptionKey[] = "consul-service";  // JSON, with Locality among its fields
+inline constexpr char kConsulNodeAddressKey[] = "consul-node-address";  // if the node has another name
 inline constexpr char kConsulWarningWeightKey[] = "consul-warning-weight";
-// A check's id follows it. The value is the Host header of a check whose URL named loopback. It is not a
+// A check's id follows it. The value is the loopback host that the check's URL named. It is not a
 // field of the check, because a check that changes starts again as critical.
 inline constexpr char kConsulCheckHostPrefix[] = "consul-check-host-";
+inline constexpr char kEurekaDirtyKey[] = "eureka-dirty";  // Every registration through that API has it.
 inline constexpr char kEurekaHostKey[] = "eureka-host";
 inline constexpr char kEurekaAmazonZoneKey[] = "eureka-dc-availability-zone";
 
@@ -51,8 +53,11 @@ class ImpliedFields {
   bool has_tls_ = false;
 };
 
-// The weight that a registered instance has after ImpliedFields.
-uint32_t ImpliedWeightOf(const v1::Instance& registered);
+// Consul's Go client sends two weights of 0 to catalog/register if its user has set none, and Consul reads
+// them as 1. True if an earlier release has stored those zeros.
+bool HasEmptyConsulWeights(const v1::Instance& registered);
+// The weight that a registered instance has after ImpliedFields, while it has no warning.
+uint32_t UsualWeightOf(const v1::Instance& registered);
 
 // --- To a peer's clients ---
 

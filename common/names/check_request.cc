@@ -80,7 +80,15 @@ std::string HttpCheckRequest::VirtualHost() const {
   for (const HttpHeader& header : http_.headers()) {
     if (HasHeaderName(header, {"Host"}) && !header.value().empty()) return header.value();
   }
-  return http_.host();
+  if (!http_.host().empty() || name_in_url_.empty()) return http_.host();
+  CheckUrl named = url_;
+  named.host = name_in_url_;
+  return named.HostHeader();
+}
+
+void HttpCheckRequest::StandInFor(const std::string& name) {
+  const auto is_allowed = [](unsigned char c) { return absl::ascii_isalnum(c) || c == '.' || c == ':'; };
+  if (std::ranges::all_of(name, is_allowed)) name_in_url_ = name;
 }
 
 std::string HttpCheckRequest::Serialize(std::string_view user_agent) const {
@@ -125,7 +133,10 @@ absl::Status HttpCheckRequest::Follow(unsigned status, std::string_view location
   }
   const bool same_host = absl::EqualsIgnoreCase(next->host, url_.host);
   const bool same_server = same_host && (next->tls == url_.tls ? next->port == url_.port : next->tls);
-  if (!same_host) tls_server_name_ = next->host;
+  if (!same_host) {
+    tls_server_name_ = next->host;
+    name_in_url_.clear();
+  }
   if (!same_server) {
     http_.clear_host();
     http_.clear_headers();

@@ -25,6 +25,10 @@ class HttpCheckRequest {
   HttpCheckRequest(const std::string& host, uint16_t port, const cairn::v1::HttpCheck& http,
                    const std::string& tls_server_name = "");
 
+  // The check's URL named `name`, and the request goes to another address in its place. The Host header then
+  // has that name, unless the check sets one. A text that no URL could hold is ignored.
+  void StandInFor(const std::string& name);
+
   // Where to connect to, and the name that the server's certificate must have.
   const CheckUrl& url() const { return url_; }
   const std::string& tls_server_name() const { return tls_server_name_; }
@@ -49,6 +53,7 @@ class HttpCheckRequest {
   CheckUrl url_;
   cairn::v1::HttpCheck http_;
   std::string tls_server_name_;
+  std::string name_in_url_;
   int redirects_ = 0;
 };
 

@@ -47,44 +47,67 @@ std::optional<std::string> RawInstanceValue(const ListedInstance& listed, const 
 }  // namespace
 
 void InstanceMarkers::Add(std::string_view name) {
-  has_address = has_address || name == "CAIRN_ADDRESS" || name == "CAIRN_HOST_PORT";
-  has_port = has_port || name == "CAIRN_PORT" || name == "CAIRN_HOST_PORT";
-  has_weight = has_weight || name == "CAIRN_WEIGHT";
-  has_priority = has_priority || name == "CAIRN_PRIORITY";
-  has_standby = has_standby || name == "#CAIRN_STANDBY";
+  has_address_ = has_address_ || name == "CAIRN_ADDRESS" || name == "CAIRN_HOST_PORT";
+  has_port_ = has_port_ || name == "CAIRN_PORT" || name == "CAIRN_HOST_PORT";
+  const std::string_view section = name.substr(std::min<size_t>(1, name.size()));
+  const bool is_separator = !open_.empty() && section == open_.back().name + "_separator";
+  if (name.starts_with('#') && !is_separator &&
+      (section.starts_with(kServicePrefix) || section.starts_with(kActivePrefix)))
+    open_.push_back({std::string(section)});
+  if (open_.empty()) return;
+  OpenSection& open = open_.back();
+  open.has_weight = open.has_weight || name == "CAIRN_WEIGHT";
+  open.has_priority = open.has_priority || name == "CAIRN_PRIORITY";
+  open.has_standby = open.has_standby || name == "#CAIRN_STANDBY";
+  if (!name.starts_with('/') || section != open.name) return;
+  StandbyUse& use = uses_[open.name];
+  const bool mixes = !open.has_priority && !open.has_standby;
+  use.mixes = use.mixes || mixes;
+  use.weighs_unmarked = use.weighs_unmarked || (mixes && open.has_weight);
+  use.needs_weights = use.needs_weights || (open.has_weight && !open.has_priority);
+  open_.pop_back();
+}
+
+StandbyUse InstanceMarkers::UseOf(const std::string& service) const {
+  const auto found = uses_.find(std::string(kServicePrefix) + service);
+  return found == uses_.end() ? StandbyUse() : found->second;
 }
 
 std::string NameInWarning(const v1::Instance& instance) {
   return absl::StrCat("instance ", instance.id(), " of ", instance.service());
 }
 
-ServiceSections SectionsOf(const std::vector<v1::Instance>& all, const InstanceMarkers& markers,
-                           std::set<std::string>* warnings) {
-  InstanceList usable;
+ServiceSections SectionsOf(const std::string& service, const std::vector<v1::Instance>& all,
+                           const InstanceMarkers& markers, std::set<std::string>* warnings) {
+  std::vector<const v1::Instance*> usable;
   meaning::BestRank best;
   for (const v1::Instance& instance : all) {
     // One instance without a port must not make the whole file invalid.
-    if (!client::IsHealthy(instance) || (markers.has_port && instance.ports().empty())) continue;
-    if (markers.has_address && !IsHost(instance.address())) {
+    if (!client::IsHealthy(instance) || (markers.has_port() && instance.ports().empty())) continue;
+    if (markers.has_address() && !IsHost(instance.address())) {
       warnings->insert(NameInWarning(instance) +
                        " is left out: its address is neither an IP address nor a host name");
       continue;
     }
-    // nginx refuses the weight 0, and HAProxy would not use the last resort. A template with the priority
-    // ranks the instances itself.
-    const uint32_t weight = meaning::WeightOf(instance);
-    usable.push_back({&instance, markers.has_priority ? weight : std::max(weight, 1U)});
-    best.Add(meaning::Rank::Of(instance));
+    usable.push_back(&instance);
+    best.Add(meaning::Rank::Of(instance), instance.held());
   }
+  const StandbyUse use = markers.UseOf(service);
   ServiceSections sections;
-  for (ListedInstance& listed : usable) {
-    const meaning::Rank rank = meaning::Rank::Of(*listed.instance);
-    listed.is_standby = best.IsStandby(rank);
-    if (!listed.is_standby) sections.active.push_back(listed);
+  for (const v1::Instance* instance : usable) {
+    const bool is_standby = best.IsStandby(meaning::Rank::Of(*instance), instance->held());
+    const uint32_t weight = meaning::WeightOf(*instance);
+    // nginx refuses the weight 0, and HAProxy would not use the last resort.
+    const uint32_t balanced = std::max(weight, 1U);
+    if (!is_standby) sections.active.push_back({instance, balanced});
     // With the weight 1 and no other mark, this standby would get calls.
-    const bool looks_active =
-        listed.is_standby && rank.is_last_resort && markers.has_weight && !markers.tells_standbys();
-    if (!looks_active) sections.healthy.push_back(listed);
+    if (is_standby && weight == 0 && use.weighs_unmarked) continue;
+    sections.healthy.push_back({instance, use.needs_weights ? balanced : weight, is_standby});
+  }
+  if (use.mixes && sections.healthy.size() > sections.active.size()) {
+    warnings->insert(absl::StrCat("{{#CAIRN_SERVICE_", service,
+                                  "}} also lists standbys: for a load balancer, write ", "{{#CAIRN_ACTIVE_",
+                                  service, "}}, or mark them with {{#CAIRN_STANDBY}}"));
   }
   return sections;
 }

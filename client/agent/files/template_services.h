@@ -5,6 +5,7 @@
 #define CAIRN_CLIENT_AGENT_FILES_TEMPLATE_SERVICES_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,17 +18,39 @@
 
 namespace cairn::agent {
 
-// Which markers of instances a template has anywhere.
-struct InstanceMarkers {
-  // `name` has no modifiers. That of a section begins with "#".
-  void Add(std::string_view name);
-  bool tells_standbys() const { return has_priority || has_standby; }
+// What the sections {{#CAIRN_SERVICE_name}} of one service do with standbys. A section tells them apart if it
+// has CAIRN_STANDBY or CAIRN_PRIORITY.
+struct StandbyUse {
+  bool mixes = false;            // A section does not tell them apart.
+  bool weighs_unmarked = false;  // Such a section prints weights.
+  bool needs_weights = false;    // A section prints weights without the priority, as a load balancer's does.
+};
 
-  bool has_address = false;
-  bool has_port = false;
-  bool has_weight = false;
-  bool has_priority = false;
-  bool has_standby = false;
+inline constexpr std::string_view kServicePrefix = "CAIRN_SERVICE_";
+inline constexpr std::string_view kActivePrefix = "CAIRN_ACTIVE_";
+
+// Which markers of instances a template has.
+class InstanceMarkers {
+ public:
+  // Call it for each marker in order. `name` has no modifiers, and that of a section begins with "#" or "/".
+  void Add(std::string_view name);
+
+  bool has_address() const { return has_address_; }
+  bool has_port() const { return has_port_; }
+  StandbyUse UseOf(const std::string& service) const;
+
+ private:
+  struct OpenSection {
+    std::string name;
+    bool has_weight = false;
+    bool has_priority = false;
+    bool has_standby = false;
+  };
+
+  bool has_address_ = false;
+  bool has_port_ = false;
+  std::vector<OpenSection> open_;
+  std::map<std::string, StandbyUse> uses_;  // by the name of the section
 };
 
 struct ListedInstance {
@@ -42,9 +65,10 @@ struct ServiceSections {
   InstanceList healthy;  // {{#CAIRN_SERVICE_name}}
   InstanceList active;   // {{#CAIRN_ACTIVE_name}}: the instances that get calls
 };
-// `warnings` gets a sentence for each instance whose address is unusable.
-ServiceSections SectionsOf(const std::vector<v1::Instance>& all, const InstanceMarkers& markers,
-                           std::set<std::string>* warnings);
+// `service` is the name in the template. `warnings` gets a sentence for each instance whose address is
+// unusable, and one if a standby looks like the other instances.
+ServiceSections SectionsOf(const std::string& service, const std::vector<v1::Instance>& all,
+                           const InstanceMarkers& markers, std::set<std::string>* warnings);
 
 std::string NameInWarning(const v1::Instance& instance);
 

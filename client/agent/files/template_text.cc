@@ -33,8 +33,6 @@ constexpr char kValue[] = "CAIRN_VALUE";
 constexpr char kNamespace[] = "CAIRN_NAMESPACE";
 constexpr char kRelease[] = "CAIRN_RELEASE";
 constexpr char kNo[] = "CAIRN_NO_";
-constexpr std::string_view kServicePrefix = "CAIRN_SERVICE_";
-constexpr std::string_view kActivePrefix = "CAIRN_ACTIVE_";
 constexpr std::string_view kNoServicePrefix = "CAIRN_NO_SERVICE_";
 
 TemplateString Borrow(const std::string& text) { return {text.data(), text.size()}; }
@@ -350,14 +348,12 @@ class TemplateText::Parsed {
       const bool is_separator = service.ends_with(kSeparator) &&
                                 services.contains(service.substr(0, service.size() - kSeparator.size()));
       if (!is_separator) services.insert(service);
-      if (prefix == kServicePrefix) with_standbys.insert(service);
     }
   }
 
   ctemplate::TemplateCache cache;
   std::set<std::string> services;
   std::set<std::string> unescaped;  // the markers with free text that some place prints without a modifier
-  std::set<std::string> with_standbys;  // the services that have a section with all healthy instances
   InstanceMarkers markers;
 };
 
@@ -387,7 +383,7 @@ absl::StatusOr<TemplateText> TemplateText::Parse(const std::string& text) {
 
 const std::set<std::string>& TemplateText::services() const { return parsed_->services; }
 
-bool TemplateText::uses_addresses() const { return parsed_->markers.has_address; }
+bool TemplateText::uses_addresses() const { return parsed_->markers.has_address(); }
 
 absl::StatusOr<std::string> TemplateText::Render(const std::string& name_space,
                                                  const client::Configuration& configuration,
@@ -395,15 +391,8 @@ absl::StatusOr<std::string> TemplateText::Render(const std::string& name_space,
                                                  std::set<std::string>* warnings) const {
   std::set<std::string> noted;
   std::map<std::string, ServiceSections> listed;
-  for (const auto& [name, state] : services) {
-    const ServiceSections& sections = listed[name] = SectionsOf(state->instances, parsed_->markers, &noted);
-    const bool hides_standbys = parsed_->with_standbys.contains(name) && !parsed_->markers.tells_standbys();
-    if (hides_standbys && sections.healthy.size() > sections.active.size()) {
-      noted.insert(absl::StrCat("{{#CAIRN_SERVICE_", name,
-                                "}} also lists standbys: for a load balancer, write ", "{{#CAIRN_ACTIVE_",
-                                name, "}}, or mark them with {{#CAIRN_STANDBY}}"));
-    }
-  }
+  for (const auto& [name, state] : services)
+    listed[name] = SectionsOf(name, state->instances, parsed_->markers, &noted);
   BoundedText text;
   const Values values(name_space, configuration, std::move(listed), parsed_->unescaped, text);
   const bool expanded = parsed_->cache.ExpandNoLoad(kName, ctemplate::DO_NOT_STRIP, &values, nullptr, &text);

@@ -9,6 +9,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/instance/calls.h"
+#include "common/instance/conventions.h"
 #include "common/names/names.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "server/api/consul/catalog_request.h"
@@ -29,6 +31,13 @@ absl::StatusOr<Instance> WithExternalChecks(Instance instance, const ExternalChe
     if (absl::Status status = AddExternalCheck(check, &instance); !status.ok()) return status;
   }
   return instance;
+}
+
+// Consul's Go client sends these zeros if its user has set no weights.
+void DropEmptyWeights(Instance* service) {
+  if (meaning::WeightOf(*service) != 0 || MetaOf(*service, meaning::kConsulWarningWeightKey) != "0") return;
+  service->clear_weight();
+  service->mutable_metadata()->erase(meaning::kConsulWarningWeightKey);
 }
 
 bool FollowsNode(const Instance& service) { return service.metadata().count(kFollowsNodeKey) != 0; }
@@ -126,6 +135,7 @@ absl::StatusOr<CatalogRegistrations::CatalogPlan> CatalogRegistrations::PlanCata
   if (request->service != nullptr) {
     absl::StatusOr<Instance> service = InstanceOfService(*request->service, node);
     if (!service.ok()) return service.status();
+    DropEmptyWeights(&*service);
     const std::string id = ServiceIdOf(*service);
     service = WithExternalChecks(*std::move(service), checks[id]);
     if (!service.ok()) return service.status();

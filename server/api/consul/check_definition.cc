@@ -262,9 +262,7 @@ absl::StatusOr<Check> ReadCheckDefinition(const ConsulJson& definition, const st
 
 std::string LoopbackHostOf(const ConsulJson& definition, const std::string& address) {
   const absl::StatusOr<CheckUrl> url = ParseCheckUrl(TextField(definition, "HTTP").value_or(""));
-  const bool is_replaced =
-      url.ok() && !url->host.empty() && MeansThisMachine(url->host) && url->host != address;
-  return is_replaced ? url->HostHeader() : "";
+  return url.ok() && url->IsLoopback() && url->host != address ? url->host : "";
 }
 
 }  // namespace cairn::server

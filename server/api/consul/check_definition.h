@@ -18,8 +18,8 @@ namespace cairn::server {
 absl::StatusOr<cairn::v1::Check> ReadCheckDefinition(const ConsulJson& definition,
                                                      const std::string& address);
 
-// Returns the Host header that Consul would send for an HTTP check, if the URL names loopback and thus
-// differs from the address that members connect to. Returns an empty text otherwise.
+// Returns the host in the URL of an HTTP check if that is loopback, and thus differs from the address that
+// members connect to. Returns an empty text otherwise.
 std::string LoopbackHostOf(const ConsulJson& definition, const std::string& address);
 
 }  // namespace cairn::server

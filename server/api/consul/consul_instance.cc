@@ -153,6 +153,7 @@ ConsulJson TagsJson(const Instance& instance) {
 }
 
 ConsulJson WeightsJson(const Instance& instance) {
+  if (meaning::HasEmptyConsulWeights(instance)) return {{"Passing", 1}, {"Warning", 1}};
   uint32_t warning = 1;
   if (!absl::SimpleAtoi(MetaOf(instance, kWarningWeight), &warning)) warning = 1;
   return {{"Passing", meaning::WeightOf(instance)}, {"Warning", warning}};

@@ -86,7 +86,7 @@ HttpResponse ServiceHealth(const ConsulView& view) {
   MarkConsulStandbys(entries);
   ConsulJson list = ConsulJson::array();
   for (HealthEntry& entry : entries) {
-    // A filter can select by the check that a standby has just got.
+    // The filter may reject the check that a standby has just got.
     if (!entry.is_standby || (!only_passing && view.filter.Takes(entry.json)))
       list.push_back(std::move(entry.json));
   }

@@ -33,8 +33,9 @@ ConsulJson StandbyCheckOf(const HealthEntry& entry) {
           {"ModifyIndex", instance.mod_revision()}};
 }
 
+// Consul's clients get the weight for a warning, and apply it themselves.
 meaning::Rank RankOfEntry(const HealthEntry& entry) {
-  return meaning::Rank::Of(meaning::ImpliedWeightOf(*entry.instance), entry.instance->priority());
+  return meaning::Rank::Of(meaning::UsualWeightOf(*entry.instance), entry.instance->priority());
 }
 
 }  // namespace
@@ -46,14 +47,15 @@ void MarkConsulStandbys(std::vector<HealthEntry>& entries) {
     if (!entry.node_passes || !storage::IsHealthy(entry.instance->state())) continue;
     BestOfService& best = services[entry.instance->service()];
     const meaning::Rank rank = RankOfEntry(entry);
-    best.healthy.Add(rank);
-    if (entry.instance->state() == v1::INSTANCE_STATE_PASSING) best.passing.Add(rank);
+    best.healthy.Add(rank, entry.instance->held());
+    if (entry.instance->state() == v1::INSTANCE_STATE_PASSING) best.passing.Add(rank, entry.instance->held());
   }
   for (HealthEntry& entry : entries) {
     if (!storage::IsHealthy(entry.instance->state())) continue;
     const BestOfService& best = services[entry.instance->service()];
     const bool passes = entry.instance->state() == v1::INSTANCE_STATE_PASSING;
-    entry.is_standby = (passes ? best.passing : best.healthy).IsStandby(RankOfEntry(entry));
+    entry.is_standby =
+        (passes ? best.passing : best.healthy).IsStandby(RankOfEntry(entry), entry.instance->held());
     if (entry.is_standby) entry.json["Checks"].push_back(StandbyCheckOf(entry));
     // Consul never has this weight, and nginx refuses a file with it.
     if (meaning::WeightOf(*entry.instance) == 0 && !entry.is_standby)

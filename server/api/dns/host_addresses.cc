@@ -19,10 +19,17 @@ constexpr size_t kMostHostLookups = 256;
 constexpr ptrdiff_t kMostAddressesOfFamily = 8;
 
 // systemd also answers with the machine's link-local addresses, which are useless without their interface.
-bool MeansOwnMachine(const boost::asio::ip::tcp::endpoint& endpoint) {
-  const boost::asio::ip::address address = endpoint.address();
+bool MeansOwnMachine(const boost::asio::ip::address& address) {
+  if (address.is_v6() && address.to_v6().is_v4_mapped())
+    return MeansOwnMachine(boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, address.to_v6()));
   return address.is_loopback() || address.is_unspecified() ||
          (address.is_v6() && address.to_v6().is_link_local());
+}
+
+bool NamesLoopback(const std::string& host) {
+  return absl::EndsWithIgnoreCase("." + host, ".localhost") ||
+         absl::EqualsIgnoreCase(host, "localhost.localdomain") ||
+         absl::EqualsIgnoreCase(host, "ip6-localhost");
 }
 
 }  // namespace
@@ -30,18 +37,20 @@ bool MeansOwnMachine(const boost::asio::ip::tcp::endpoint& endpoint) {
 NameLookups::Found ResolveForOtherMachines(const std::string& host, const std::string& port,
                                            boost::system::error_code& failed) {
   NameLookups::Found found = NameLookups::AskTheSystem(host, port, failed);
-  if (failed || absl::EndsWithIgnoreCase("." + host, ".localhost")) return found;
-  std::vector<boost::asio::ip::tcp::endpoint> endpoints(found.begin(), found.end());
-  std::erase_if(endpoints, MeansOwnMachine);
-  if (endpoints.empty()) {
-    const absl::StatusOr<HostAddresses::Addresses> of_site = LookUpInDns(host);
-    if (!of_site.ok()) {
-      failed = boost::asio::error::host_not_found_try_again;
-      return {};
-    }
-    for (const boost::asio::ip::address& address : *of_site) endpoints.emplace_back(address, 0);
-    std::erase_if(endpoints, MeansOwnMachine);
+  std::vector<boost::asio::ip::tcp::endpoint> endpoints;
+  for (const auto& one : found) {
+    if (!MeansOwnMachine(one.endpoint().address())) endpoints.push_back(one.endpoint());
   }
+  if (failed || endpoints.size() == found.size() || NamesLoopback(host)) return found;
+  const auto has_family = [kept = endpoints](const boost::asio::ip::address& address) {
+    return std::ranges::any_of(kept,
+                               [&](const auto& one) { return one.address().is_v4() == address.is_v4(); });
+  };
+  const absl::StatusOr<HostAddresses::Addresses> of_site = LookUpInDns(host);
+  for (const boost::asio::ip::address& address : of_site.value_or(HostAddresses::Addresses())) {
+    if (!MeansOwnMachine(address) && !has_family(address)) endpoints.emplace_back(address, 0);
+  }
+  if (!of_site.ok() && endpoints.empty()) failed = boost::asio::error::host_not_found_try_again;
   return NameLookups::Found::create(endpoints.begin(), endpoints.end(), host, port);
 }
 

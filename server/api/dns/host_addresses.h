@@ -22,7 +22,7 @@
 namespace cairn::server {
 
 // Resolves a host for callers on other machines. Debian's /etc/hosts maps the machine's own name to
-// 127.0.1.1, where those callers would reach themselves. If the machine's resolver has only such addresses,
+// 127.0.1.1, where those callers would reach themselves. In place of such an address,
 // this asks the name servers. Only `localhost` keeps its loopback address.
 NameLookups::Found ResolveForOtherMachines(const std::string& host, const std::string& port,
                                            boost::system::error_code& failed);

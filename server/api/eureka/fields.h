@@ -21,7 +21,7 @@ namespace cairn::server::eureka {
 // The keys of metadata that hold Eureka's own fields. A field with its default value has no key.
 inline constexpr const char* kHostKey = meaning::kEurekaHostKey;
 inline constexpr char kStatusKey[] = "eureka-status";  // if CRITICAL means another status than DOWN
-inline constexpr char kDirtyKey[] = "eureka-dirty";    // Every registration through this API has it.
+inline constexpr const char* kDirtyKey = meaning::kEurekaDirtyKey;
 inline constexpr char kRenewalKey[] = "eureka-renewal";
 inline constexpr char kDurationKey[] =
     "eureka-duration";  // if the TTL differs from the lease that was asked for

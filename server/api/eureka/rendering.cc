@@ -64,9 +64,12 @@ struct ShownPort {
 };
 
 // Spring's callers take `securePort` if it is enabled, and other callers take `port`. So a second port of
-// another API is enabled only if its name is "http" or "https". Any other could be a port for metrics.
+// another API is enabled only if it is clearly the other scheme of the first. Any other could be for metrics.
 ShownPort ShownPortOf(const v1::Instance& instance, const PortField& field) {
-  const uint32_t named = meaning::PortNamed(instance, field.registry_name);
+  uint32_t named = meaning::PortNamed(instance, field.registry_name);
+  if (named == 0 && instance.ports_size() > 1 && instance.ports(0).name() == "https" &&
+      instance.ports(1).protocol() == "http")
+    named = instance.ports(1).number();
   const uint32_t main = meaning::MainPortOf(instance);
   if (!IsEurekaClient(instance) && main != 0) {
     if (meaning::MainPortHasTls(instance) == field.is_secure) return {main, true};

@@ -76,13 +76,13 @@ void MarkStandbys(Application& application, absl::Duration recent_until) {
       return absl::AsciiStrToLower(ToAbsl(StoredText(shown, key, shown.service())));
     };
     meaning::BestRank& best = groups[Group(shown.service(), vips(kVipKey), vips(kSecureVipKey))];
-    if (ShownStatus(shown) == InstanceStatus::kUp) best.Add(meaning::Rank::Of(shown));
+    if (ShownStatus(shown) == InstanceStatus::kUp) best.Add(meaning::Rank::Of(shown), shown.held());
     listed.emplace_back(&entry, &best);
   }
   for (const auto& [entry, best] : listed) {
     const v1::Instance& shown = entry->instance->shown;
     const bool is_standby =
-        ShownStatus(shown) == InstanceStatus::kUp && best->IsStandby(meaning::Rank::Of(shown));
+        ShownStatus(shown) == InstanceStatus::kUp && best->IsStandby(meaning::Rank::Of(shown), shown.held());
     if (std::exchange(entry->is_standby, is_standby) == is_standby) continue;
     // An instance that this update has added stays ADDED.
     MarkChanged(*entry, entry->changed_in == entry->seen_in ? entry->action : Action::kModified,

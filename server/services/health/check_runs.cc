@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/instance/conventions.h"
-#include "common/names/check_request.h"
 #include "common/names/checks.h"
 #include "storage/tables/registry/instance_record.h"
 
@@ -15,26 +14,16 @@ constexpr absl::Duration kTimeBetweenMembers = absl::Seconds(1);
 // The asker gives up after one timeout, so a longer queue would run checks for nobody.
 constexpr size_t kMostRunsForOthers = 1000;
 
-// A Host header of the check itself comes first, and wins.
-v1::Check WithConsulHost(const v1::Instance& instance, const v1::Check& check) {
-  const auto host = instance.metadata().find(meaning::kConsulCheckHostPrefix + check.id());
-  if (!check.has_http() || host == instance.metadata().end()) return check;
-  v1::Check with_host = check;
-  v1::HttpHeader* header = with_host.mutable_http()->add_headers();
-  header->set_name("Host");
-  header->set_value(host->second);
-  // Other APIs can write any text into the metadata, also a line break.
-  return CheckRequestParts(with_host.http()).ok() ? with_host : check;
-}
-
 }  // namespace
 
 ProbeTarget TargetOfCheck(const v1::Instance& instance, const v1::Check& check) {
+  const auto name = instance.metadata().find(meaning::kConsulCheckHostPrefix + check.id());
   return {.host = AddressOf(check, instance),
           .port = static_cast<uint16_t>(PortOf(check, instance)),
-          .check = WithConsulHost(instance, check),
+          .check = check,
           .timeout = TimeoutOf(check),
-          .service = storage::InstancePrefix(instance.namespace_(), instance.service())};
+          .service = storage::InstancePrefix(instance.namespace_(), instance.service()),
+          .name_in_url = name == instance.metadata().end() ? "" : name->second};
 }
 
 CheckRuns::CheckRuns(MemberKernel& kernel, RegistryService& registry, Prober& prober)

@@ -82,6 +82,7 @@ awaitable<ProbeResult> AskGrpc(ClientConnection& connection, const ProbeTarget& 
 awaitable<ProbeResult> RunHttp(const ProbeContext& context, const ProbeTarget& target,
                                ClientConnection& connection) {
   HttpCheckRequest request(target.host, target.port, target.check.http(), target.check.tls_server_name());
+  request.StandInFor(target.name_in_url);
   while (true) {
     const bool reads_health_page =
         target.may_redirect && request.redirects() == 0 && ReadsHealthPage(target.check);

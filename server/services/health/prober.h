@@ -22,6 +22,7 @@ struct ProbeTarget {
   bool may_redirect = true;  // false below feature level 3
   bool is_silent = false;    // the run before got no answer in time: others need not wait behind it
   std::string service = {};  // Services take turns.
+  std::string name_in_url = {};  // see HttpCheckRequest::StandInFor
 };
 
 struct ProbeResult {

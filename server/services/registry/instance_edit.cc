@@ -3,7 +3,6 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "common/instance/calls.h"
 #include "common/instance/conventions.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
@@ -38,10 +37,11 @@ absl::Status CheckInstanceEdit(const v1::EditRequest& request) {
 
 bool ApplyInstanceEdit(const v1::EditRequest& request, v1::Instance* instance) {
   bool is_changed = false;
-  const bool has_other_weight = request.weight() != meaning::WeightOf(*instance) ||
-                                (!instance->has_weight() && meaning::ImpliedWeightOf(*instance) != 1);
-  if (request.has_weight() && has_other_weight) {
+  if (request.has_weight() && request.weight() != meaning::UsualWeightOf(*instance)) {
+    const bool had_no_weights = meaning::HasEmptyConsulWeights(*instance);
     instance->set_weight(request.weight());
+    if (had_no_weights || meaning::HasEmptyConsulWeights(*instance))
+      instance->mutable_metadata()->erase(meaning::kConsulWarningWeightKey);
     is_changed = true;
   }
   auto& metadata = *instance->mutable_metadata();

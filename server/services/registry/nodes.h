@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "common/instance/conventions.h"
 #include "proto/cairn/v1/registry.pb.h"
 #include "server/services/registry/registry.h"
 #include "storage/ports/need.h"
@@ -17,7 +18,7 @@
 namespace cairn::server {
 
 // Metadata key for the address of an instance's node. It is absent if the node is named after its address.
-inline constexpr char kNodeAddressKey[] = "consul-node-address";
+inline constexpr const char* kNodeAddressKey = meaning::kConsulNodeAddressKey;
 
 // The address that this service or node record gives for its node.
 std::string NodeAddressOf(const cairn::v1::Instance& instance);

@@ -120,15 +120,19 @@ def test_a_standby_gets_calls_only_while_the_main_instance_is_drained(cluster, a
         if not one.HasField("weight")
     ]
     assert len(mains) == 2
-    # Every caller first learns of the standbys, so that it could call them later.
-    for cancel, role in [(False, "standby"), (True, "main")]:
-        for main in mains:
-            cluster.root.Registry.Drain(instance=main, cancel=cancel)
-        wait_for_callees(applications, role)
+    for main in mains:
+        cluster.root.Registry.Drain(instance=main)
+    wait_for_callees(applications, "standby")
+    # Spring reports OUT_OF_SERVICE from Eureka's list as its own health, so a standby must not have that status.
+    assert applications.get("on-eureka", "main", "/actuator/health").status_code == 503
+
+    for main in mains:
+        cluster.root.Registry.Drain(instance=main, cancel=True)
+    wait_for_callees(applications, "main")
     for caller, service in itertools.product(SERVICES, repeat=2):
         assert applications.callees(caller, service) == {f"{service} main"}
 
-    # Spring reports the status of its own entry in Eureka's list. A probe must not take the standby for dead.
+    # A probe must not take a standby for dead, also once it has read its own entry.
     wait_until(
         lambda: applications.get("on-eureka", "standby", "/call/on-eureka").text == "on-eureka main",
         SECONDS,

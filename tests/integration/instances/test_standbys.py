@@ -132,6 +132,53 @@ def test_consul_gives_a_last_resort_a_weight_that_nginx_takes(pool):
     assert entry["Service"]["Weights"]["Passing"] == 1
 
 
+def register_as_go_does(pool, id, node):
+    """Consul's Go client sends these weights if its user has set none."""
+    service = {"Service": pool.name, "ID": id, "Port": 80, "Weights": {"Passing": 0, "Warning": 0}}
+    pool.consul.put("catalog/register", {"Node": node, "Address": "10.0.0.9", "Service": service})
+
+
+def test_the_empty_weights_of_go_make_no_standby(pool):
+    pool.add("main")
+    register_as_go_does(pool, "a", f"{pool.name}.test")
+    register_as_go_does(pool, "b", "10.0.0.9")
+    assert pool.passing() == ["a", "b", "main"]
+    assert {one["ServiceWeights"]["Passing"] for one in pool.consul.get(f"catalog/service/{pool.name}")} == {1}
+    # The agent's route has no such habit, so these zeros are meant.
+    pool.consul.register(pool.name, ID="c", Weights={"Passing": 0, "Warning": 0})
+    service = {"Service": pool.name, "ID": "d", "Weights": {"Passing": 9, "Warning": 0}}
+    pool.consul.put("catalog/register", {"Node": f"{pool.name}.test", "Address": "10.0.0.9", "Service": service})
+    pool.registry.Edit(instance=pool.key(f"{pool.name}.test/d"), weight=0)
+    assert pool.passing() == ["a", "b", "main"]
+
+
+def test_a_warning_with_the_weight_zero_stays_a_warning_for_consul(pool):
+    pool.add("main")
+    check = {"TTL": "1h", "Status": "warning"}
+    pool.consul.register(pool.name, ID="weak", Port=80, Weights={"Passing": 9, "Warning": 0}, Check=check)
+    statuses = {check["Status"] for one in pool.consul.get(f"health/service/{pool.name}") for check in one["Checks"]}
+    assert (statuses, pool.statuses()["127.0.0.1/weak"]) == ({"passing", "warning"}, "STARTING")
+
+
+def test_a_held_instance_does_not_hide_a_standby_that_works(server):
+    with AuthCluster(server, flags=["--health-floor-percent=100"]) as with_floor:
+        pool = Service(with_floor)
+        pool.add("standby", priority=1)
+        for id in "ab":
+            pool.add(id, ttl_s=2, remove_after_s=3600)
+        discover = pool.registry.Discover
+        wait_until(lambda: all(one.held for one in discover(service=pool.name).instances[:2]), SECONDS, "the hold")
+        assert (pool.passing(), set(pool.statuses().values())) == (["a", "b", "standby"], {"UP"})
+
+
+def test_metadata_through_eureka_leaves_the_other_meanings_of_a_consul_service(pool):
+    pool.add("main")
+    pool.consul.register(pool.name, ID="zero", Port=80, Meta={"weight": "0", "zone": "north", "version": "1"})
+    assert pool.eureka.status("PUT", f"apps/{pool.name}/127.0.0.1%2Fzero/metadata?version=2") == 200
+    zero = pool.registry.Discover(service=pool.name).instances[0]
+    assert (zero.zone, zero.version, pool.passing()) == ("north", "2", ["main"])
+
+
 def test_an_edit_overrides_the_weight_in_the_metadata_of_consul(pool):
     pool.add("main")
     pool.consul.register(pool.name, ID="edited", Port=80, Meta={"weight": "0", "zone": "north"})
@@ -150,11 +197,17 @@ def test_consul_gets_the_host_name_of_eureka_only_for_tls(pool):
     pool.eureka.register(pool.name, "plain", **names)
     pool.eureka.register(pool.name, "both", **names, securePort={"$": 8443, "@enabled": "true"})
     pool.eureka.register(pool.name, "tls", **names, port=..., securePort={"$": 8443, "@enabled": "true"})
+    for id, host in [("text", "x:1;\n server other"), ("brackets", "[::1]")]:
+        pool.eureka.register(
+            pool.name, id, **names | {"hostName": host}, port=..., securePort={"$": 8443, "@enabled": "true"}
+        )
     shown = {entry["Service"]["ID"]: entry["Service"] for entry in pool.consul.get(f"health/service/{pool.name}")}
     assert {id: (one["Address"], one["Port"], one["Meta"].get("secure")) for id, one in shown.items()} == {
         "plain": ("10.0.0.7", 8080, None),
         "both": ("10.0.0.7", 8080, None),
         "tls": ("shop.test", 8443, "true"),
+        "text": ("10.0.0.7", 8443, "true"),
+        "brackets": ("10.0.0.7", 8443, "true"),
     }
 
 
@@ -163,6 +216,8 @@ def test_eureka_enables_no_port_for_metrics_beside_one_with_tls(pool):
     one = pool.eureka.instance(pool.name, "a")
     assert (one["port"], one["securePort"]) == ({"$": 8443, "@enabled": "false"}, {"$": 8443, "@enabled": "true"})
     assert one["healthCheckUrl"] == "https://a.test:8443/actuator/health"
+    pool.add("b", ports=[{"name": "https", "number": 8443}, {"name": "web", "number": 8080, "protocol": "http"}])
+    assert pool.eureka.instance(pool.name, "b")["port"] == {"$": 8080, "@enabled": "true"}
 
 
 def test_templates_print_no_weight_that_nginx_refuses(pool, cli):
@@ -174,6 +229,8 @@ def test_templates_print_no_weight_that_nginx_refuses(pool, cli):
         "active": (active, "{{CAIRN_ID}}={{CAIRN_WEIGHT}}{{#" + active + "_separator}},{{/" + active + "_separator}}"),
         "names": (healthy, "{{CAIRN_ID}} "),
     }
+    # The markers in the section of another service change nothing.
+    elsewhere = "{{#CAIRN_SERVICE_none}}{{CAIRN_PRIORITY}}{{#CAIRN_STANDBY}}{{/CAIRN_STANDBY}}{{/CAIRN_SERVICE_none}}"
     agent = Agent(cli, pool.endpoints)
 
     def wait_for(**texts):
@@ -185,12 +242,12 @@ def test_templates_print_no_weight_that_nginx_refuses(pool, cli):
 
     try:
         for name, (section, text) in templates.items():
-            (agent.path / f"{name}.in").write_text("{{#" + section + "}}" + text + "{{/" + section + "}}")
+            (agent.path / f"{name}.in").write_text("{{#" + section + "}}" + text + "{{/" + section + "}}" + elsewhere)
         files = [
             {"template": f"{agent.path}/{name}.in", "target": f"{agent.path}/{name}", "debounce": "10ms"}
             for name in templates
         ]
-        agent.write(f"watch: [{pool.name}]\nfiles: {json.dumps(files)}\n")
+        agent.write(f"watch: [{pool.name}, none]\nfiles: {json.dumps(files)}\n")
         pool.add("a", weight=2)
         pool.add("b")
         pool.add("z", weight=0)
@@ -211,7 +268,9 @@ def test_what_the_newest_release_has_stored_needs_no_new_registration(server):
         pool.consul.register(pool.name, ID="c", Port=8443, Meta={"secure": "true", "zone": "north"})
         pool.eureka.register(pool.name, "e", port=..., securePort={"$": 8443, "@enabled": "true"})
         pool.add("standby", priority=1)
-        before = pool.consul.get("agent/service/c")
+        before, of_go = pool.consul.get("agent/service/c"), Service(upgraded)
+        of_go.add("main")
+        register_as_go_does(of_go, "a", "external")
         assert member.terminate() == 0
         member.command[0] = str(server)
         upgraded.start()
@@ -222,6 +281,9 @@ def test_what_the_newest_release_has_stored_needs_no_new_registration(server):
         ] * 2
         assert pool.eureka.instance(pool.name, "127.0.0.1/c")["securePort"] == {"$": 8443, "@enabled": "true"}
         assert pool.statuses()["standby"] == "STARTING"
+        assert of_go.passing() == ["a", "main"]
+        of_go.registry.Edit(instance=of_go.key("external/a"), weight=0)
+        assert of_go.passing() == ["main"]
         assert [one.id for one in pool.registry.Discover(service=pool.name, selector={"zone": "north"}).instances] == [
             "127.0.0.1/c"
         ]

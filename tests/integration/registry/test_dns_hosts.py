@@ -12,7 +12,9 @@ from harness.xds import register
 
 SECONDS = 60
 MEMBER = "10.0.0.1"
-HOSTS = "127.0.0.1 localhost\n127.0.1.1 m1.test laptop.test stub.test\n10.0.0.5 pinned.test\n"
+HOSTS = (
+    "127.0.0.1 localhost\n127.0.1.1 m1.test laptop.test stub.test mix.test\nfd00::7 mix.test\n10.0.0.5 pinned.test\n"
+)
 
 
 @pytest.fixture(scope="module")
@@ -21,6 +23,7 @@ def site(own_network, own_mounts, tmp_path_factory):
     with contextlib.closing(NameServer(tmp_path_factory.mktemp("site"))) as names:
         # The stub of systemd-resolved also answers from /etc/hosts.
         names.hosts = {"m1.test": MEMBER, "db.test": "10.0.0.9", "pinned.test": "10.0.0.6", "stub.test": "127.0.1.1"}
+        names.hosts["mix.test"] = MEMBER
         yield names
 
 
@@ -55,6 +58,7 @@ def resolver(server, site, folder, address):
 def test_other_machines_get_the_address_of_the_site_or_none(server, site, tmp_path):
     with resolver(server, site, tmp_path, MEMBER) as expect:
         expect("m1.test", MEMBER)
+        expect("mix.test", MEMBER)
         expect("laptop.test")
         expect("stub.test")
         expect("db.test", "10.0.0.9")

@@ -21,12 +21,14 @@ GOOD = {
     "no-reason": b"HTTP/1.1 200\r\nContent-Length: 2\r\n\r\nok",
     "odd-header": b"HTTP/1.1 200 OK\r\nX Build: 7\r\nContent-Length: 2\r\n\r\nok",
     "redirect": b"HTTP/1.1 302\nlocation: /no-reason\n\n",
+    "cookies": b"HTTP/1.1 200 OK\r\n" + b"Set-Cookie: a=%s\r\n" % (b"x" * 4000) * 6 + b"Content-Length: 2\r\n\r\nok",
     "exact-host": OK,
 }
 BAD = {
     "fails-after-hints": HINTS + b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n",
     "only-hints": HINTS,
     "bare-failure": b"HTTP/1.1 500\n\n",
+    "crash": b"HTTP/1.1 200 OK\r\nTraceback (most recent call last)\r\n\r\n",
     "no-http": b"ok\n\n",
 }
 

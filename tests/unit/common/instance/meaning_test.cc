@@ -42,16 +42,24 @@ TEST(MeaningTest, TheStandbysAreThoseThatNoPickerUses) {
       if (random.Next() % 4 != 0) instance.set_weight(static_cast<uint32_t>(random.Next() % 3));
       instance.set_priority(static_cast<uint32_t>(random.Next() % 3));
       candidates.push_back(CandidateOf(instance, /*eligible=*/random.Next() % 3 != 0));
-      if (candidates.back().eligible) best.Add(Rank::Of(instance));
+      if (candidates.back().eligible) best.Add(Rank::Of(instance), /*is_held=*/false);
     }
     std::set<size_t> usable;
     for (const balance::Usable& one : balance::UsableOf(candidates)) usable.insert(one.index);
     for (size_t i = 0; i < candidates.size(); ++i) {
       const balance::Candidate& one = candidates[i];
-      ASSERT_EQ(usable.contains(i), one.eligible && !best.IsStandby(Rank::Of(one.weight, one.priority)))
+      ASSERT_EQ(usable.contains(i),
+                one.eligible && !best.IsStandby(Rank::Of(one.weight, one.priority), /*is_held=*/false))
           << round;
     }
   }
+}
+
+TEST(MeaningTest, AHeldInstanceOutranksOnlyHeldOnes) {
+  BestRank best;
+  best.Add(Rank::Of(1, 0), /*is_held=*/true);
+  EXPECT_FALSE(best.IsStandby(Rank::Of(1, 1), /*is_held=*/false));
+  EXPECT_TRUE(best.IsStandby(Rank::Of(1, 1), /*is_held=*/true));
 }
 
 TEST(MeaningTest, OnlyTheMainPortDecidesAboutTls) {
@@ -80,10 +88,10 @@ TEST(MeaningTest, TheMetadataOfOtherInstancesImpliesNothing) {
   const std::string pairs =
       MetadataText("zone", "a") + MetadataText("version", "1") + MetadataText("weight", "0");
   EXPECT_FALSE(ImpliedFields(InstanceFromText(kOfConsul + pairs)).empty());
-  for (const char* other :
-       {"id: 'web-1'", "id: 'pod/web-1' ttl_s: 10", "id: 'pod/web-1' namespace: 'staging'",
-        "id: 'pod/web-1' ports { number: 80 protocol: 'http' }",
-        "id: '2001:db8::1/80' address: '2001:db8::1' ports { number: 80 }"})
+  for (const char* other : {"id: 'web-1'", "id: 'pod/web-1' address: '10.0.0.1'",
+                            "id: '10.0.0.1/web-1' ttl_s: 10", "id: '10.0.0.1/web-1' namespace: 'staging'",
+                            "id: '10.0.0.1/web-1' ports { number: 80 protocol: 'http' }",
+                            "id: '2001:db8::1/80' address: '2001:db8::1' ports { number: 80 }"})
     EXPECT_TRUE(ImpliedFields(InstanceFromText(other + pairs)).empty()) << other;
 }
 

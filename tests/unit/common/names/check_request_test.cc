@@ -137,5 +137,16 @@ TEST(CheckRequestTest, OnlyRedirectsToHttpAreFollowed) {
     EXPECT_TRUE(absl::IsFailedPrecondition(request.Follow(302, location))) << location;
 }
 
+TEST(CheckRequestTest, TheNameInTheUrlStaysInTheHostHeaderUntilARedirectLeavesIt) {
+  HttpCheckRequest request("10.0.0.2", 8080, cairn::v1::HttpCheck());
+  request.StandInFor("localhost");
+  EXPECT_THAT(request.Serialize("cairn"), testing::HasSubstr("\r\nHost: localhost:8080\r\n"));
+  ASSERT_TRUE(request.Follow(302, "https://localhost:8443/").ok());
+  EXPECT_EQ(request.url().HostPort(), "10.0.0.2:8443");
+  EXPECT_THAT(request.Serialize("cairn"), testing::HasSubstr("\r\nHost: localhost:8443\r\n"));
+  ASSERT_TRUE(request.Follow(302, "https://other.test/").ok());
+  EXPECT_THAT(request.Serialize("cairn"), testing::HasSubstr("\r\nHost: other.test\r\n"));
+}
+
 }  // namespace
 }  // namespace cairn::server
