@@ -19,9 +19,9 @@ struct ProbeTarget {
   uint16_t port = 0;
   cairn::v1::Check check;  // its kind counts
   absl::Duration timeout;
-  bool may_redirect = true;  // false below feature level 3
-  bool is_silent = false;    // the run before got no answer in time: others need not wait behind it
-  std::string service = {};  // Services take turns.
+  bool may_redirect = true;      // false below feature level 3
+  bool is_silent = false;        // the run before got no answer in time: others need not wait behind it
+  std::string service = {};      // Services take turns.
   std::string name_in_url = {};  // see HttpCheckRequest::StandInFor
 };
 
