@@ -11,10 +11,11 @@ if(CAIRN_TESTS)
            --only login --only reconnect --dir ${CMAKE_BINARY_DIR}/secure_load_smoke)
   set_tests_properties(load_smoke secure_load_smoke PROPERTIES TIMEOUT 180 RESOURCE_LOCK load LABELS "benchmarks")
   add_test(NAME registry_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/registry --smoke)
+  add_test(NAME rollout_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/rollout --smoke)
   add_test(NAME config_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config --smoke)
   add_test(NAME apply_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/apply --smoke)
   add_test(NAME spring_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/spring --smoke)
-  set_tests_properties(registry_load_smoke config_load_smoke apply_smoke spring_smoke PROPERTIES TIMEOUT 120
+  set_tests_properties(registry_load_smoke config_load_smoke rollout_smoke apply_smoke spring_smoke PROPERTIES TIMEOUT 120
     RESOURCE_LOCK load LABELS "benchmarks" ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
   add_test(NAME fleet_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fleet --smoke)
   set_tests_properties(fleet_smoke PROPERTIES TIMEOUT 300 LABELS "benchmarks")

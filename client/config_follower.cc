@@ -6,6 +6,7 @@
 #include <random>
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "client/backoff.h"
@@ -21,6 +22,7 @@ constexpr std::chrono::milliseconds kLongestReportPause{5'000};
 constexpr absl::Duration kLongestWait = absl::Hours(24 * 365);  // what clocks can add
 constexpr size_t kReasonBytes = 1024;                           // proto/cairn/v1/config.proto
 
+constexpr char kRestartPayload[] = "cairn/needs-restart";
 constexpr absl::Duration kClosingTimeLimit = absl::Seconds(2);
 
 std::string NewRunId() {
@@ -46,6 +48,12 @@ std::string Reason(const absl::Status& status) {
 }
 
 }  // namespace
+
+absl::Status NeedsRestart(std::string_view why) {
+  absl::Status status = absl::FailedPreconditionError(std::string(why));
+  status.SetPayload(kRestartPayload, absl::Cord());
+  return status;
+}
 
 const std::string* Configuration::Find(const std::string& key) const {
   const auto found = items.find(key);
@@ -244,13 +252,16 @@ void ConfigFollower::ApplyPending() {
     const std::shared_ptr<const Configuration> next = std::exchange(pending_, nullptr);
     applying_ = true;
     lock.unlock();
-    const absl::Status answer = options_.apply ? options_.apply(*next) : absl::OkStatus();
+    const absl::Status said = options_.apply ? options_.apply(*next) : absl::OkStatus();
+    const bool needs_restart = said.GetPayload(kRestartPayload).has_value();
+    const absl::Status answer = needs_restart ? absl::OkStatus() : said;
     v1::ReportConfigRequest report;
     report.set_namespace_(options_.name_space);
     report.set_client_id(options_.client.id());
     report.set_version(next->version);
     report.set_rejected(!answer.ok());
-    report.set_reason(Reason(answer));
+    report.set_reason(Reason(said));
+    if (needs_restart) report.set_needs_restart(true);
     lock.lock();
     applying_ = false;
     if (is_silenced_ && !answer.ok()) continue;
@@ -275,6 +286,37 @@ void ConfigFollower::OnOpened() {
   changed_.notify_all();
 }
 
+void ConfigFollower::SetUnhealthy(std::string_view why) {
+  // Lists show the reason in one line.
+  std::string reason = Reason(absl::UnknownError(std::string(why)));
+  std::ranges::replace_if(reason, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
+  SetHealth(std::move(reason));
+}
+
+void ConfigFollower::SetHealthy() { SetHealth(std::nullopt); }
+
+void ConfigFollower::SetHealth(std::optional<std::string> ailment) {
+  const std::lock_guard lock(mutex_);
+  if (ailment_ == ailment) return;
+  ailment_ = std::move(ailment);
+  ReportAgain();
+}
+
+void ConfigFollower::NoteRestarted() {
+  const std::lock_guard lock(mutex_);
+  if (!report_.has_value() || !report_->needs_restart()) return;
+  report_->clear_needs_restart();
+  report_->clear_reason();
+  ReportAgain();
+}
+
+void ConfigFollower::ReportAgain() {
+  if (!report_.has_value() || options_.client.id().empty()) return;
+  ++report_number_;
+  report_status_ = NotCounted();
+  changed_.notify_all();
+}
+
 void ConfigFollower::SayClosing() {
   if (options_.client.id().empty()) return;
   if (const std::lock_guard lock(mutex_); pending_ == nullptr && !applying_ && !answer_.has_value()) return;
@@ -296,7 +338,9 @@ void ConfigFollower::SendReports() {
     changed_.wait(lock, [this] { return stopping_ || report_number_ != report_counted_; });
     if (stopping_) return;
     const uint64_t number = report_number_;
-    const v1::ReportConfigRequest report = *report_;
+    v1::ReportConfigRequest report = *report_;
+    if (ailment_.has_value()) report.set_unhealthy(true);
+    if (ailment_.has_value() && !report.rejected()) report.set_reason(*ailment_);
     lock.unlock();
     const absl::StatusOr<v1::ReportConfigResponse> response = calls_.Report(report);
     lock.lock();

@@ -69,6 +69,10 @@ struct Configuration {
   std::string LoggableReason(std::string_view reason) const;
 };
 
+// `apply` returns this to accept a configuration that the program uses only after a restart. Operators see
+// `why`, which should name the keys.
+absl::Status NeedsRestart(std::string_view why);
+
 struct ConfigFollowerOptions {
   std::string name_space = "";           // "tenant/environment/application"
   v1::ConfigClientIdentity client = {};  // who asks: decides what a rollout gives
@@ -121,6 +125,12 @@ class ConfigFollower {
   // Of the last reading or writing of the file.
   absl::Status snapshot_status() const;
 
+  // The program does not work at present. It holds a rollout's step until SetHealthy(). Operators see `why`.
+  void SetUnhealthy(std::string_view why);
+  void SetHealthy();
+  // Takes back a NeedsRestart(), for a program that has restarted only a part of itself, or another program.
+  void NoteRestarted();
+
   // The program ends because of an error. The destructor then does not say that it ends in order.
   void MarkFailed() { has_failed_ = true; }
   // The program is about to interrupt `apply` and to end. Errors of `apply` are no rejections from now on.
@@ -137,6 +147,8 @@ class ConfigFollower {
   void KeepSnapshot();
   void Take(ConfigUpdate update);
   void OnOpened();
+  void SetHealth(std::optional<std::string> ailment);
+  void ReportAgain() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SayClosing();
   v1::WatchConfigRequest Watch() const;
 
@@ -159,6 +171,7 @@ class ConfigFollower {
   bool applying_ ABSL_GUARDED_BY(mutex_) = false;               // `apply` is at work
   std::optional<absl::Status> answer_ ABSL_GUARDED_BY(mutex_);  // what `apply` said last, for a log
   std::optional<v1::ReportConfigRequest> report_ ABSL_GUARDED_BY(mutex_);
+  std::optional<std::string> ailment_ ABSL_GUARDED_BY(mutex_);  // why the program is unhealthy
   uint64_t report_number_ ABSL_GUARDED_BY(mutex_) = 0;   // counts what there is to send
   uint64_t report_counted_ ABSL_GUARDED_BY(mutex_) = 0;  // the last of them that a member has counted
   absl::Status report_status_ ABSL_GUARDED_BY(mutex_);

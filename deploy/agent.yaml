@@ -60,6 +60,8 @@ watch:
 #     # labels: {rack: "12"}              # what a rollout selects by
 #     # zone: north
 #     # client-id: host7:shop             # host and target when left out
+#     # health-of: shop                   # one of the services; a rollout sees its checks
+#     # start-marker: /run/shop.pid       # if the program reads the file only at its start
 #     # debounce: 500ms
 #     # check-timeout: 10s
 #     # reload-timeout: 30s

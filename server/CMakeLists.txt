@@ -18,7 +18,7 @@ add_subdirectory(joining)
 # A whole member except for its list of protocols, so that a test can link it with another list.
 unset(cairn_unit)
 cairn_library(cairn_member COLD
-  SOURCES access_control.cc etcd_data.cc file_watch.cc frontend.cc main.cc member_events.cc
+  SOURCES access_control.cc etcd_data.cc file_watch.cc frontend.cc guard_instances.cc main.cc member_events.cc
           member_tls.cc secret_key_file.cc server.cc settings_check.cc systemd.cc
   LINK cairn_access_api cairn_crash_report cairn_guard cairn_joining cairn_node cairn_prober cairn_protocols
        cairn_key_fetcher cairn_storage)

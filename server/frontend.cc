@@ -1,8 +1,11 @@
 #include "server/frontend.h"
 
+#include <functional>
+#include <memory>
 #include <utility>
 
 #include "absl/time/clock.h"
+#include "server/guard_instances.h"
 #include "server/protocols.h"
 #include "server/services/config/config_metrics.h"
 #include "server/services/registry/registry_metrics.h"
@@ -33,11 +36,7 @@ RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& ta
 ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, const Registry& registry,
                               const HealthService* health, Logger& log) {
   ConfigOptions config;
-  config.find_instance = [&registry](const v1::RolloutGuard& guard, std::string_view id) {
-    const CatalogInstancePtr instance =
-        registry.FindInstance(NamespaceOrDefault(guard.service_namespace()), guard.service(), id);
-    return instance == nullptr ? std::nullopt : std::optional(HealthOf(instance->shown));
-  };
+  config.find_instance = std::bind_front(&GuardInstances::Find, std::make_shared<GuardInstances>(registry));
   config.visit_instances = [&registry](const v1::RolloutGuard& guard, const InstanceVisitor& visit) {
     registry.Visit({std::string(NamespaceOrDefault(guard.service_namespace())), guard.service()},
                    [&visit](const v1::Instance& instance) {

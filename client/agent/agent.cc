@@ -39,7 +39,11 @@ Agent::Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log,
                                   io, log, config, *config.gossip, [this] { InstancesChanged(); },
                                   [this] { FollowAddress(); })
                             : nullptr),
-      services_(io, has_cluster_ ? &registry_ : nullptr, log, [this] { Announce(); }),
+      services_(io, has_cluster_ ? &registry_ : nullptr, log,
+                [this] {
+                  files_.UpdateHealth(services_);
+                  Announce();
+                }),
       registrations_(has_cluster_ ? nullptr
                                   : std::make_unique<Registrations>(services_, log, config.snapshot_dir)),
       watched_(client, gossip_ == nullptr ? nullptr : &gossip_->pool(), log, config,
@@ -118,6 +122,7 @@ absl::Status Agent::Apply(const AgentConfig& config) {
     registrations_->SetFileServices(config.services);
   }
   files_.Set(config.files);
+  files_.UpdateHealth(services_);
   files_.UpdateInstances(watched_);
   if (dns_ != nullptr) dns_->NoteChange();
   return absl::OkStatus();

@@ -1253,6 +1253,8 @@ components:
         rejected: {type: boolean, description: "A client rejects it, or clients have left after rejecting it and no client runs it."}
         rejections: {type: array, items: {$ref: '#/components/schemas/ConfigRejection'}, description: "Up to five reasons. The most frequent one comes first."}
         unansweredMembers: {type: integer, minimum: 0, description: "The clients of so many members are not counted."}
+        needingRestart: {type: integer, minimum: 0, description: "Of the running clients, these use the release only after a restart."}
+        unhealthy: {type: integer, minimum: 0, description: "Of all counted clients, these say that they are unhealthy."}
     ConfigSummary:
       type: object
       properties:
@@ -1283,6 +1285,7 @@ components:
         more: {type: boolean}
         knowsSecrets: {type: boolean, description: "True from feature level 10 on. Check it before you send a secret, because a member of an older build cannot encrypt it."}
         knowsBaking: {type: boolean, description: "True from feature level 12 on."}
+        knowsCanaries: {type: boolean, description: "True from feature level 14 on."}
         counts: {$ref: '#/components/schemas/ConfigCounts'}
     ConfigRetention:
       type: object
@@ -1430,15 +1433,19 @@ components:
         serviceNamespace: {type: string, description: "Empty = default."}
         maxUnhealthy: {type: integer, minimum: 0, description: "More unhealthy instances than this abort the rollout."}
         maxUnhealthyPercent: {type: number, format: double, description: "The same as a share of the instances that have been healthy on the target, 0 to 100."}
-        weighsEvidence: {type: boolean, description: "Set by the member: a step ends only when its clients have been well for a while."}
+        weighsEvidence: {type: boolean, description: "Set by the member: a step ends only when its clients have been healthy for a while."}
         lostLimitIsImplied: {type: boolean, description: "Set by the member: the limit on lost clients aborts only for lasting harm."}
         unhealthyLimitIsImplied: {type: boolean, description: "The same for unhealthy instances."}
+        namesCanaries: {type: boolean, description: "Set by the member: the leader names the clients of a percentage by count."}
     RolloutPlan:
       type: object
       properties:
         steps: {type: array, items: {$ref: '#/components/schemas/RolloutStep'}, description: "A step also selects whom those before it select. 1 to 32."}
         guard: {$ref: '#/components/schemas/RolloutGuard'}
         bakeS: {type: integer, minimum: 0, description: "Not 0: each step ends by itself after this time, up to 7 days. docs/rollouts.md lists the steps and limits that it implies."}
+        deadlineS: {type: integer, minimum: 0, description: "A step that has not ended after this time aborts the rollout. Not set = three bakes and ten minutes."}
+        repair: {type: boolean, description: "The release ends an outage: it completes at once, unless most clients are healthy. Needs `bakeS`."}
+        requiresRestart: {type: boolean, description: "If all canaries need a restart, the step waits until one has restarted. Needs `bakeS`."}
     Rollout:
       type: object
       properties:
@@ -1469,9 +1476,16 @@ components:
         undecided: {type: integer, minimum: 0, description: "Clients that have left with the target, and are neither back nor lost yet."}
         skippedSteps: {type: array, items: {type: integer, minimum: 0}, description: "Steps, counted from 0, whose percentage selected nobody."}
         clockRestarts: {type: integer, minimum: 0, description: "How often the step's time began again, because a member restarted or was lost."}
-        concern: {type: string, description: "The evidence that the step lacks, or the doubt that has restarted its time."}
+        concern: {type: string, description: "The evidence that the step lacks."}
         concernedChild: {type: string, description: "The child namespace that `concern` or `reason` is about."}
         fetchers: {$ref: '#/components/schemas/RolloutFetchers'}
+        canaries: {type: array, items: {$ref: '#/components/schemas/RolloutCanary'}, description: "Up to 20 clients that have the target before the last step."}
+        deadlineInS: {type: integer, minimum: 0, description: "The time until the step's deadline, if it has one at present."}
+    RolloutCanary:
+      type: object
+      properties:
+        namespace: {type: string, description: "The rollout's own, or a child."}
+        id: {type: string}
     RolloutFetchers:
       type: object
       description: "Counts the addresses that fetch through Spring's API, and so neither watch nor report."
@@ -1524,6 +1538,8 @@ components:
         reason: {type: string, description: "Why. Up to 1024 bytes."}
         closing: {type: boolean, description: "The program ends in order, so no rollout counts it as lost. Send it with `runId` and without `version`."}
         runId: {type: string}
+        needsRestart: {type: boolean, description: "The program has accepted it, but uses it only after a restart."}
+        unhealthy: {type: boolean, description: "The program does not work at present. Repeat the last report whenever that changes."}
     ReportConfigResponse:
       type: object
       properties:
@@ -1551,6 +1567,8 @@ components:
         reason: {type: string}
         watchingMs: {type: string, format: uint64}
         selected: {type: boolean, description: "A rollout selects it."}
+        needsRestart: {type: boolean}
+        unhealthy: {type: boolean}
     ListConfigClientsResponse:
       type: object
       properties:

@@ -128,7 +128,7 @@ def test_the_dialog_proposes_a_guard(console, calls, watch):
     console.open("config", namespace=name, item="port")
     console.act("Edit", {"Value": "81"})
     assert console.act("Roll out in steps", {"Steps": "100%"}).endswith("--max-rejected 0 --bake 10m")
-    console.expect("0 of 1 selected client", "if they keep crashing")
+    console.expect("0 of 1 selected client", "keep crashing, or stay away")
     assert report(calls, name, "a", rejected=True)
     console.expect("is aborted")
 
@@ -168,7 +168,8 @@ def test_a_rollout_with_a_clock_is_paused_and_stops_at_unhealthy_instances(conso
     console.act("Edit", {"Value": "81"})
     fields = {"Steps": "label:canary=yes", "Minutes for each step": "10", "Service": "clocked"}
     assert console.act("Roll out in steps", fields).endswith("--bake 10m --service clocked")
-    console.expect("waits for clients to apply the release", "2. 100%", "The loss of more than 10 % of the clients")
+    console.expect("waits for clients to apply the release", "2. 100%", "The step's deadline")
+    console.expect(HTML, within=".canaries")
     assert report(calls, name, "a")
     console.expect("ends in 10 min")
     console.click("Pause")

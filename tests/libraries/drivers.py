@@ -5,7 +5,9 @@ watch(service), instances(), pick(zone)                     one watch of all ins
 watch_with_new_client(service)
 crowd(service, key, count, ttl, return_within)              so many clients, each with one instance and one watch
 crowd_lists()                                               the shortest list of the crowd, and how many are stale
-follow(namespace), config(), get(kind, key)                 one follower, which rejects an item `reject`
+follow(namespace), config(), get(kind, key)                 one follower, which rejects an item `reject`, and needs
+                                                            a restart for an item `restart`
+set_health(key)                                             `key` says why the program is unhealthy, or is empty
 mark_failed()                                               the program is going to close because of an error
 """
 

@@ -613,3 +613,35 @@ def test_a_rollout_loses_programs_that_crash_but_none_that_close(one, start, cli
     cairn = Cairn(cli, "--endpoints", one.endpoints[0])
     assert "4 clients were lost in rollouts that go on" in cairn("doctor", code=None)
     assert "0 silent, 4 lost" in cairn("config", "rollout", "abort", name)
+
+
+def test_a_program_reports_its_health_and_its_need_of_a_restart_at_every_member(three, start):
+    name = "acme/prod/conditions"
+
+    def expect(state, needs_restart, unhealthy, reason):
+        def is_reported():
+            with three.caller(next(n for n, member in enumerate(three.members) if member.running)) as caller:
+                clients = caller.Config.ListConfigClients(namespace=name).clients
+            found = [(each.state, each.needs_restart, each.unhealthy, each.reason) for each in clients]
+            assert found == [(state, needs_restart, unhealthy, reason)] * len(NAMES)
+            return True
+
+        wait_until(is_reported, PATIENCE, "the reports", 0.1)
+
+    publish(three.root, name, {"port": "80"})
+    drivers = start(three)
+    drivers("follow", namespace=name)
+    drivers("set_health", key="no\ndatabase")
+    expect(APPLIED, False, True, "no database")
+    publish(three.root, name, {"restart": "db.url"})
+    expect(APPLIED, True, True, "no database")
+    drivers.expect("config", values={"port": "80", "restart": "db.url"})
+    for member in three.members:
+        member.kill()
+        expect(APPLIED, True, True, "no database")
+        three.start()
+    drivers("set_health", key="")
+    expect(APPLIED, True, False, "db.url")
+    despite_elections(lambda: three.root.Config.Publish(namespace=name, edit={"remove": ["restart"]}))
+    expect(APPLIED, False, False, "")
+    drivers.close()

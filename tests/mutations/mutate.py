@@ -14,7 +14,7 @@ import sys
 import tomllib
 
 AREAS = ("raft", "storage", "node", "watch", "lease", "membership", "snapshot", "integrity",
-         "space", "registry", "config", "health", "consul", "levels", "zookeeper", "member-set")
+         "space", "registry", "config", "health", "consul", "levels", "zookeeper", "member-set", "rollout")
 KINDS = {
     "expression": "({on} ? ({mutated}) : ({original}))",
     "statement": "if ({on}) {{ {mutated} }} else {{ {original} }}",

@@ -7,6 +7,7 @@
 #include "CLI/CLI.hpp"
 #include "tests/mutations/active.h"
 #include "tests/simulation/deaths.h"
+#include "tests/simulation/judge.h"
 
 namespace cairn::mutations {
 namespace {
@@ -14,8 +15,28 @@ namespace {
 // A bug that one seed in 200 finds escapes so many seeds once in three million changes of the code.
 constexpr uint64_t kBudgetOfSeeds = 3000;
 
+// Only the rows that allow no miss count, because the others can miss by chance.
+bool HuntWithJudge(const Mutation& mutation, uint64_t first_seed) {
+  constexpr uint64_t kSizesAndBakes = 21;
+  for (uint64_t seed = first_seed; seed < first_seed + kSizesAndBakes; ++seed) {
+    for (const sim::JudgeRow& row : sim::RolloutRows()) {
+      if (row.percent_allowed > 0) continue;
+      active = mutation.number;
+      const std::string miss = row.run(seed);
+      active = 0;
+      if (miss.empty() || !row.run(seed).empty()) continue;
+      std::cout << "seed " << seed << " finds " << mutation.name << " (judge): " << row.demand << ": " << miss
+                << '\n';
+      return true;
+    }
+  }
+  std::cout << "FAILED: no row of the judge finds " << mutation.name << '\n';
+  return false;
+}
+
 // Each search runs in a process of its own, because a bug may end it.
 bool Hunt(const Mutation& mutation, uint64_t seeds, sim::RunOptions options) {
+  if (std::string(mutation.area) == "rollout") return HuntWithJudge(mutation, options.seed);
   options.wrong_states = mutation.wrong_states;
   options.member_set = std::string(mutation.area) == "member-set";
   options.zookeeper = std::string(mutation.area) == "zookeeper";

@@ -323,10 +323,12 @@ bool ConfigHistory::MayHave(const std::string& name, int64_t revision, const Con
   const auto [choice, fresh] =
       rollout.choices.try_emplace(reader.id, -1, std::numeric_limits<int64_t>::max());
   auto& [last_without, first_with] = choice->second;
+  // With a bake, the leader names canaries within a step, so the revision decides.
+  const int64_t moment = rollout.bake > absl::ZeroDuration() ? revision : head.step;
   if (selected) {
-    first_with = std::min<int64_t>(first_with, head.step);
+    first_with = std::min(first_with, moment);
   } else {
-    last_without = std::max<int64_t>(last_without, head.step);
+    last_without = std::max(last_without, moment);
   }
   return last_without < first_with;
 }

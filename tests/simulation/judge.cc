@@ -10,8 +10,10 @@
 namespace cairn::sim {
 
 std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& scheduler, Network& network,
-                                                  Dice& dice) {
+                                                  Dice& dice, int times_slower) {
   server::NodeOptions options;
+  options.heartbeat_interval *= times_slower;
+  options.election_timeout *= times_slower;
   options.cluster_id = 1;
   options.found_cluster = true;
   options.members.resize(count);
@@ -48,7 +50,7 @@ bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seed
       absl::StrAppend(&details, "\n    all seeds: ", absl::StrJoin(missed, " "));
     std::puts(absl::StrCat(missed.size(), " of ", seeds, " missed: ", row.demand, details).c_str());
     std::fflush(stdout);
-    holds = holds && missed.size() * 100 <= seeds * row.percent_allowed;
+    holds = holds && missed.size() * 100 <= seeds * row.percent_allowed + 100 * row.spare_misses;
   }
   return holds;
 }

@@ -4,6 +4,7 @@
 #define CAIRN_TESTS_SIMULATION_JUDGE_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -14,10 +15,11 @@
 namespace cairn::sim {
 
 struct JudgeRow {
-  const char* demand;
+  std::string demand;
   // Draws a world and an event. Returns what went wrong, or nothing.
-  std::string (*run)(uint64_t seed);
+  std::function<std::string(uint64_t seed)> run;
   uint64_t percent_allowed = 0;  // of misses, where chance can make a good day look bad
+  uint64_t spare_misses = 0;     // beyond that share, so that a run of few seeds can have one
 };
 
 // When a member gives up history, and when it refuses writes.
@@ -27,9 +29,10 @@ std::span<const JudgeRow> ListingRows();
 // Which releases a rollout completes.
 std::span<const JudgeRow> RolloutRows();
 
-// Returns the members of a new cluster with default settings. They have not started.
+// Returns the members of a new cluster with default settings. They have not started. Long days cost less with
+// slower heartbeats and elections.
 std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& scheduler, Network& network,
-                                                  Dice& dice);
+                                                  Dice& dice, int times_slower = 1);
 
 // Prints the misses of each row with their seeds. Returns true if no row has too many.
 bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds);

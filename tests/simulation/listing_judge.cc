@@ -207,7 +207,7 @@ std::string PlainFactsApply(uint64_t seed) {
   return MustBeGone(service, Instances(service.instances).first(1));
 }
 
-constexpr JudgeRow kRows[] = {
+const JudgeRow kRows[] = {
     {"Instances die beside a live sibling. They leave within a period plus 2 s.", DeadLeaveBesideSibling},
     {"One dies while its siblings hang briefly. It leaves within two periods of their return.",
      LateWitnessEndsTheHold},

@@ -1,61 +1,44 @@
 #include "tests/simulation/rollout_world.h"
 
-#include <optional>
+#include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "server/services/config/service/config_service.h"
-#include "server/services/health/health_service.h"
 
 namespace cairn::sim {
 namespace {
 
 constexpr char kRolledOut[] = "acme/prod/base";
-constexpr char kGuardedService[] = "shop";
+constexpr int kFleetSizes[] = {1, 2, 3, 6, 12, 40, 200}, kBakesS[] = {30, 120, 600};
+constexpr int kChildren[] = {0, 1, 2, 9};
+
+std::string ChildName(int space) { return absl::StrCat("acme/prod/c", space); }
 
 }  // namespace
 
-struct RolloutWorld::Served final : server::Prober, server::Random {
-  Served(RolloutWorld& of, size_t member) : world(of), number(member) {}
+struct RolloutWorld::Served {
+  Served(RolloutWorld& of, size_t member) : world(of), node(of.members_[member]->node()) {}
 
-  uint64_t Next() override { return world.dice_.Next(); }
-
-  // A check's id is that of its program.
-  void Probe(std::shared_ptr<const server::ProbeTarget> target,
-             absl::AnyInvocable<void(server::ProbeResult)> done) override {
-    const Program& program = world.programs_[std::stoul(target->check.id())];
-    server::ProbeResult result;
-    result.port_closed = !program.run.is_alive;
-    result.timed_out = world.Shows(program, Harm::kHangs) || world.Shows(program, Harm::kFallsSilent);
-    if (!result.port_closed && !result.timed_out && !world.IsSick(program))
-      result.state = v1::INSTANCE_STATE_PASSING;
-    result.took = result.timed_out ? target->timeout : absl::Milliseconds(5);
-    world.members_[number]->loop().Schedule(
-        result.took, lifetime.Guard([result, done = std::move(done)]() mutable { done(result); }));
-  }
-
+  // The id of a fetcher's instance is its address.
   server::ConfigOptions Options() {
     server::ConfigOptions options;
-    options.wall_clock_ms = [this] { return 1 + absl::ToInt64Milliseconds(world.now()); };
-    options.find_instance = [this](const v1::RolloutGuard& guard, std::string_view id) {
-      const auto instance = registry.FindInstance("default", guard.service(), id);
-      return instance == nullptr ? std::nullopt : std::optional(server::HealthOf(instance->shown));
+    options.wall_clock_ms = [this] { return 1 + absl::ToInt64Milliseconds(world.scheduler_.now()); };
+    options.find_instance = [this](const v1::RolloutGuard&, std::string_view id) {
+      const auto found = world.instances_.find(std::string(id));
+      return found == world.instances_.end() ? std::nullopt : std::optional(found->second.health);
     };
-    options.has_overdue_instances = [this](const v1::RolloutGuard& guard) {
-      return health.HasOverdue({"default", guard.service()});
+    options.visit_instances = [this](const v1::RolloutGuard&, const server::InstanceVisitor& visit) {
+      for (const auto& [id, instance] : world.instances_) visit(id, id, instance.health);
     };
     return options;
   }
 
   RolloutWorld& world;
-  const size_t number;
-  server::Node& node = world.members_[number]->node();
-  server::CheckTargets targets{server::CheckTargets::Options()};
-  server::RegistryService registry{node, node.queries(), {}};
-  server::HealthService health{{}, {node, registry, *this, targets, *this}};
+  server::Node& node;
   server::ConfigService config{node, node.queries(), Options()};
-  Lifetime lifetime;
 };
 
 struct RolloutWorld::Connection final : server::TableWatchSink {
@@ -68,43 +51,42 @@ struct RolloutWorld::Connection final : server::TableWatchSink {
   bool CheckPeer() override { return answers_pings; }
 
   size_t member = 0;
-  absl::Duration heard_at;
+  int heard_at = 0;
   v1::WatchConfigResponse last;
   bool has_ended = false, answers_pings = true;
   std::unique_ptr<server::TableWatch> watch;
 };
 
-RolloutWorld::RolloutWorld(uint64_t seed, uint64_t fewest)
+// Any 21 seeds in a row have each size with each bake.
+RolloutWorld::RolloutWorld(uint64_t seed, Setup with)
     : dice_(seed),
-      bake_(absl::Minutes(seed % 40 == 0 ? 10 : 2)),
-      members_(MakeFounders(3, scheduler_, network_, dice_)),
+      setup(std::move(with)),
+      size(kFleetSizes[seed % 7]),
+      bake(kBakesS[seed % 3]),
+      members_(MakeFounders(3, scheduler_, network_, dice_, /*times_slower=*/4)),
       served_(3) {
-  for (size_t member = 0; member < members_.size(); ++member) Start(member);
-  Pass(absl::Seconds(5));
+  for (size_t member = 0; member < members_.size(); ++member) StartMember(member);
+  Pass(absl::Seconds(20));
   v1::PublishRequest request;
   request.set_namespace_(kRolledOut);
   request.mutable_edit()->add_set()->set_key("old");
   CAIRN_CHECK(Publish(request).ok());
   request.mutable_edit()->mutable_parents()->add_parents()->set_namespace_(kRolledOut);
-  const uint64_t children = 1 + dice_.Below(5);
-  for (uint64_t child = 0; child < children; ++child) {
-    request.set_namespace_(absl::StrCat("acme/prod/c", child));
+  for (const int child : kChildren) {
+    request.set_namespace_(ChildName(child));
     CAIRN_CHECK(Publish(request).ok());
   }
-  // Small numbers are more likely, because most rules have their edges there.
-  const uint64_t count = fewest + dice_.Below(1 + ((200 - fewest) >> dice_.Below(6)));
-  while (programs_.size() < count)
-    AddProgram(absl::StrCat("acme/prod/c", dice_.Below(1 + dice_.Below(children))));
-  Tick();
-  Pass(Between(absl::Seconds(60), absl::Seconds(70)));
+  for (int small = std::min(size, Between(1, 3)) - 1; small > 0; --small)
+    spaces.insert(spaces.begin(), static_cast<size_t>(Between(1, std::clamp(size / 3, 1, 3))), small);
+  spaces.resize(static_cast<size_t>(size));
+  for (int slot = 0; slot < size && setup.has_pods; ++slot) Start(spaces[static_cast<size_t>(slot)], slot);
 }
 
 RolloutWorld::~RolloutWorld() {
-  for (size_t member = 0; member < members_.size(); ++member) Kill(member, /*silent=*/false);
-}
-
-absl::Duration RolloutWorld::Between(absl::Duration shortest, absl::Duration longest) {
-  return shortest + (longest - shortest) * static_cast<int64_t>(dice_.Below(1001)) / 1000;
+  for (const auto& [time, script] : agenda_) script.destroy();
+  for (size_t member = 0; member < members_.size(); ++member) {
+    if (std::exchange(served_[member], nullptr) != nullptr) members_[member]->Crash(/*silent=*/false);
+  }
 }
 
 void RolloutWorld::Pass(absl::Duration time) {
@@ -113,7 +95,30 @@ void RolloutWorld::Pass(absl::Duration time) {
   while (!is_over) scheduler_.RunNext();
 }
 
-// --- The operator ---
+v1::Rollout RolloutWorld::Play() {
+  for (; now_ < 10'000; ++now_) {
+    while (!agenda_.empty() && agenda_.begin()->first <= now_)
+      agenda_.extract(agenda_.begin()).mapped().resume();
+    for (Run* run : Living()) Live(*run);
+    AgeInstances();
+    if (now_ >= 0 && rollout_id_ == 0) {
+      v1::PublishRequest request;
+      request.set_namespace_(kRolledOut);
+      request.mutable_edit()->add_set()->set_key("new");
+      request.mutable_rollout()->set_bake_s(static_cast<uint32_t>(bake));
+      request.mutable_rollout()->set_repair(setup.is_repair);
+      // As an operator would, leave out a service that has no running instance.
+      const bool is_up = std::ranges::any_of(
+          Living(), [](const Run* run) { return run->slot >= 0 && !run->version.empty(); });
+      if (has_service_ && is_up) request.mutable_rollout()->mutable_guard()->set_service("shop");
+      Publish(request).IgnoreError();  // The leader may be away, and the next second tries again.
+      rollout_id_ = Status().id();
+    }
+    Pass(absl::Seconds(1));
+    if (rollout_id_ != 0 && Status().state() != v1::ROLLOUT_STATE_RUNNING) break;
+  }
+  return Status();
+}
 
 absl::Status RolloutWorld::Publish(v1::PublishRequest request) {
   std::optional<absl::Status> answer;
@@ -121,15 +126,6 @@ absl::Status RolloutWorld::Publish(v1::PublishRequest request) {
                                   [&answer](const auto& response) { answer = response.status(); });
   while (!answer.has_value()) scheduler_.RunNext();
   return *answer;
-}
-
-absl::Status RolloutWorld::StartRollout() {
-  v1::PublishRequest request;
-  request.set_namespace_(kRolledOut);
-  request.mutable_edit()->add_set()->set_key("new");
-  request.mutable_rollout()->set_bake_s(static_cast<uint32_t>(absl::ToInt64Seconds(bake_)));
-  request.mutable_rollout()->mutable_guard()->set_service(kGuardedService);
-  return Publish(request);
 }
 
 v1::Rollout RolloutWorld::Status() {
@@ -145,154 +141,183 @@ v1::Rollout RolloutWorld::Status() {
 
 // --- Programs ---
 
-RolloutWorld::Program& RolloutWorld::AddProgram(const std::string& name_space) {
-  programs_.push_back({.id = absl::StrCat(programs_.size()),
-                       .name_space = name_space,
-                       .delay = Between({}, bake_ / 2 - absl::Seconds(2)),
-                       .backoff = Between(absl::Seconds(1), absl::Seconds(30)),
-                       .warm_up = Between({}, absl::Seconds(40)),
-                       .starts_at = now()});
-  return programs_.back();
-}
-
-void RolloutWorld::Tick() {
-  scheduler_.After(absl::Milliseconds(500), [this] { Tick(); });
-  for (Program& program : programs_) {
-    if (now() >= program.starts_at) Live(program);
+std::vector<RolloutWorld::Run*> RolloutWorld::Living() {
+  std::vector<Run*> living;
+  for (Run& run : runs_) {
+    if (run.is_alive) living.push_back(&run);
   }
+  return living;
 }
 
-void RolloutWorld::Live(Program& program) {
-  Program::Run& run = program.run;
-  if (!std::exchange(run.is_alive, true)) ++program.runs;
+std::vector<RolloutWorld::Run*> RolloutWorld::Some(double share) {
+  std::vector<Run*> found;
+  for (const auto& [slot, run] : slots) {
+    if (!run->is_alive) continue;
+    found.push_back(run);
+    std::swap(found.back(), found[dice_.Below(found.size())]);
+  }
+  found.resize(std::min(
+      found.size(),
+      std::max<size_t>(1, static_cast<size_t>(std::lround(share * static_cast<double>(found.size()))))));
+  return found;
+}
+
+RolloutWorld::Run& RolloutWorld::Start(int space, int slot, const std::string& id, int restarts) {
+  const bool keeps_name = slot >= 0 && (platform == Platform::kStatefulSet || platform == Platform::kSystemd);
+  const int serial = next_id++, number = keeps_name ? slot : 10'000 + serial;
+  const std::string name =
+      setup.fetches ? absl::StrCat("10.0.", number / 256, ".", number % 256) : absl::StrCat("web-", number);
+  Run& run = runs_.emplace_back(Run{id.empty() ? name : id, space, slot, restarts, serial});
+  run.connects_at = now_;
+  if (slot >= 0) slots[slot] = &run;
+  Trouble(run, "boot", slot >= 0 ? boot : 1);
+  return run;
+}
+
+RolloutScript RolloutWorld::Trouble(Run& run, std::string name, int seconds) {
+  run.troubles.insert(name);
+  co_await For(seconds);
+  run.troubles.erase(name);
+}
+
+void RolloutWorld::End(Run& run, bool says_goodbye, bool restarts) {
+  if (!std::exchange(run.is_alive, false)) return;
+  if (says_goodbye && !setup.fetches) Report(run, /*closing=*/true);
+  Disconnect(run, 0);
+  if (const auto own = instances_.find(run.id); own != instances_.end() && own->second.serial == run.serial) {
+    own->second.silent_since = own->second.silent_since.value_or(now_);
+    if (says_goodbye) instances_.erase(own);
+  }
+  if (restarts && platform != Platform::kBare) Restart(run);
+}
+
+RolloutScript RolloutWorld::Restart(Run& run) {
+  const int back_off = run.restarts == 0 ? 0 : std::min(300, 5 << std::min(run.restarts, 6));
+  const int pause = platform == Platform::kSystemd ? 5
+                    : platform == Platform::kEcs   ? Between(15, 60)
+                                                   : back_off + Between(1, 4);
+  co_await For(pause);
+  if (slots.contains(run.slot) && slots[run.slot] == &run)
+    Start(run.space, run.slot, platform == Platform::kEcs ? "" : run.id, run.restarts + 1);
+}
+
+void RolloutWorld::Live(Run& run) {
   // Members notice a missing answer to their ping after 13 seconds, and close the connection after 30.
-  if (Shows(program, Harm::kHangs)) {
-    if (run.connection != nullptr) run.connection->answers_pings = now() < run.harm_at + absl::Seconds(13);
-    if (now() > run.harm_at + absl::Seconds(30)) Disconnect(program);
+  if (run.hangs_since.has_value()) {
+    if (run.connection != nullptr) run.connection->answers_pings = now_ < *run.hangs_since + 13;
+    if (now_ > *run.hangs_since + 30) Disconnect(run, 0);
+    if (instances_.contains(run.id)) instances_[run.id].silent_since = run.hangs_since;
     return;
   }
-  Follow(program);
-  if (run.version.empty()) return;
-  // A better release does not save a run that is about to crash.
-  const Harm harm = run.has_target ? program.on_target : program.on_base;
-  if (run.harm != Harm::kCrashes && std::exchange(run.harm, harm) != harm)
-    run.harm_at = now() + program.delay;
-  if (Shows(program, Harm::kCrashes)) return End(program, /*cleanly=*/false, program.backoff);
-  if (Shows(program, Harm::kDies)) return End(program, /*cleanly=*/false);
-  if (Shows(program, Harm::kIsTerminated)) return End(program, /*cleanly=*/true, program.backoff);
-  if (program.is_job && now() > program.starts_at + program.delay) return End(program, /*cleanly=*/true);
-  const std::string verdict = absl::StrCat(run.version, Shows(program, Harm::kRejects) ? " rejected" : "");
-  if (std::exchange(run.reported, verdict) != verdict) Report(program, /*closing=*/false);
-  KeepRegistered(program);
+  setup.fetches ? Fetch(run) : Follow(run);
+  if (run.version.empty() || !run.is_alive) return;
+  const bool is_healthy = run.troubles.empty();
+  const std::string verdict = absl::StrCat(run.version, run.rejects, run.needs_restart, is_healthy);
+  if (run.connection != nullptr && !run.connection->last.version().empty() &&
+      std::exchange(run.reported, verdict) != verdict)
+    Report(run, /*closing=*/false);
+  if (run.slot < 0 || !has_service_) return;
+  Instance& instance = instances_[run.id];
+  if (instance.serial > run.serial) return;
+  if (instance.serial != run.serial)
+    instance = {{.create_revision = rollout_id_ == 0 ? 0 : rollout_id_ + run.serial,
+                 .recheck = absl::Seconds(setup.fetches ? 30 : 10),
+                 .generation = run.serial},
+                run.serial};
+  instance.health.is_healthy = is_healthy;
+  instance.health.has_failed = !is_healthy && !run.troubles.contains("boot");
+}
+
+// An instance expires after its TTL, and is removed 30 seconds later.
+void RolloutWorld::AgeInstances() {
+  for (auto& [id, instance] : instances_) {
+    if (absl::Seconds(now_ - instance.silent_since.value_or(now_)) < instance.health.recheck) continue;
+    instance.health.is_healthy = false;
+    instance.health.has_failed = instance.health.is_silent = true;
+  }
+  std::erase_if(instances_, [this](const auto& entry) {
+    return absl::Seconds(now_ - entry.second.silent_since.value_or(now_) - 30) > entry.second.health.recheck;
+  });
+}
+
+void RolloutWorld::Take(Run& run, const std::string& version) {
+  const bool is_first = std::exchange(run.version, version).empty();
+  const bool gets_release = version.ends_with("base@2") && !std::exchange(run.has_release, true);
+  if (is_first) run.began_on_release = gets_release;
+  if (is_first && on_start) on_start(*this, run);
+  if (gets_release) run.troubles.erase("old release");
+  if (gets_release && setup.release) setup.release(*this, run);
 }
 
 // As the libraries do, a program leaves a frozen member after about 15 seconds.
-void RolloutWorld::Follow(Program& program) {
-  Program::Run& run = program.run;
-  if (Connection* open = run.connection.get()) {
-    if (Serves(open->member)) open->heard_at = now();
-    if (open->has_ended || now() > open->heard_at + absl::Seconds(15)) return Disconnect(program);
-    if (open->last.version().empty()) return;
-    run.has_target = open->last.version().ends_with("base@2");
-    if (std::exchange(run.version, open->last.version()).empty()) run.began_on_target = run.has_target;
-    run.revision = open->last.header().revision();
-    return;
+void RolloutWorld::Follow(Run& run) {
+  if (run.connection == nullptr && now_ >= run.connects_at) {
+    const auto connection = std::make_shared<Connection>();
+    connection->member = AnyMember();
+    connection->heard_at = now_;
+    v1::WatchConfigRequest request;
+    request.set_namespace_(ChildName(run.space));
+    request.mutable_client()->set_id(run.id);
+    request.mutable_client()->set_run_id(absl::StrCat(run.serial));
+    request.set_after_revision(run.revision);
+    auto watch =
+        served_[connection->member]->config.Watch(Caller::Anonymous(), request, "", connection.get());
+    if (!watch.ok()) return;
+    connection->watch = *std::move(watch);
+    run.connection = connection;
+    run.reported.clear();
+    Pass(absl::Milliseconds(2));
   }
-  const auto connection = std::make_shared<Connection>();
-  connection->member = dice_.Below(members_.size());
-  connection->heard_at = now();
-  if (now() < run.reconnects_at || !Serves(connection->member)) return;
-  v1::WatchConfigRequest request;
-  request.set_namespace_(program.name_space);
-  request.mutable_client()->set_id(program.id);
-  request.mutable_client()->set_run_id(absl::StrCat(program.runs));
-  request.set_after_version(run.version);
-  request.set_after_revision(run.revision);
-  auto watch = served_[connection->member]->config.Watch(Caller::Anonymous(), request, "", connection.get());
-  if (!watch.ok()) return;
-  connection->watch = *std::move(watch);
-  run.connection = connection;
-  run.reported.clear();
+  Connection* open = run.connection.get();
+  if (open == nullptr) return;
+  if (Serves(open->member)) open->heard_at = now_;
+  if (open->has_ended || now_ > open->heard_at + 15) return Disconnect(run, Between(1, 3));
+  if (open->last.version().empty()) return;
+  run.revision = open->last.header().revision();
+  Take(run, open->last.version());
 }
 
-void RolloutWorld::Disconnect(Program& program) {
-  const std::shared_ptr<Connection> left = std::exchange(program.run.connection, nullptr);
+// It does what Spring's API does for a request.
+void RolloutWorld::Fetch(Run& run) {
+  if (now_ < run.connects_at) return;
+  run.connects_at = now_ + 60 - (run.version.empty() ? Between(0, 59) : 0);
+  server::Config& config = served_[AnyMember()]->config;
+  server::ConfigFetch fetch{ChildName(run.space), {}, run.id + ":4711"};
+  fetch.client.set_id(run.id);
+  for (const absl::Duration asked_at = scheduler_.now(); config.AwaitsPlace(fetch, asked_at);)
+    Pass(absl::Milliseconds(50));
+  v1::GetConfigRequest request;
+  request.set_namespace_(fetch.name_space);
+  request.mutable_read()->set_stale(true);
+  *request.mutable_client() = fetch.client;
+  std::optional<std::string> version;
+  config.Get(Caller::Anonymous(), request, fetch.peer_address, [&](const auto& response) {
+    version = response.value().version();
+    config.NoteFetch(fetch);
+  });
+  while (!version.has_value()) scheduler_.RunNext();
+  Take(run, *version);
+}
+
+void RolloutWorld::Disconnect(Run& run, int seconds) {
+  const std::shared_ptr<Connection> left = std::exchange(run.connection, nullptr);
   if (left != nullptr && !Serves(left->member)) unnoticed_.push_back(left);
-  program.run.reconnects_at = now() + Between({}, absl::Seconds(3));
+  run.connects_at = now_ + seconds;
 }
 
-void RolloutWorld::Report(const Program& program, bool closing) {
+void RolloutWorld::Report(const Run& run, bool closing) {
   v1::ReportConfigRequest request;
-  request.set_namespace_(program.name_space);
-  request.set_client_id(program.id);
-  request.set_run_id(absl::StrCat(program.runs));
-  request.set_version(program.run.version);
-  request.set_rejected(Shows(program, Harm::kRejects));
+  request.set_namespace_(ChildName(run.space));
+  request.set_client_id(run.id);
+  request.set_run_id(absl::StrCat(run.serial));
+  request.set_version(run.version);
+  request.set_rejected(run.rejects);
+  request.set_needs_restart(run.needs_restart);
+  request.set_unhealthy(!run.troubles.empty() && !(has_service_ && run.slot >= 0));
   request.set_closing(closing);
-  const Connection* open = program.run.connection.get();
+  const Connection* open = run.connection.get();
   served_[open != nullptr && Serves(open->member) ? open->member : asked_]->config.Report(
       Caller::Anonymous(), request, [](const auto&) {});
-}
-
-bool RolloutWorld::IsSick(const Program& program) const {
-  return now() < std::max(program.sick_until, program.starts_at + program.warm_up) ||
-         Shows(program, Harm::kTurnsCritical) ||
-         (program.run.began_on_target && program.run.harm == Harm::kNeverGetsHealthy);
-}
-
-// Both kinds of instances fail after about 10 seconds.
-void RolloutWorld::KeepRegistered(Program& program) {
-  Program::Run& run = program.run;
-  if (program.is_job || Shows(program, Harm::kFallsSilent) ||
-      (run.began_on_target && run.harm == Harm::kNeverRegisters))
-    return;
-  const v1::InstanceState state = IsSick(program) ? v1::INSTANCE_STATE_CRITICAL : v1::INSTANCE_STATE_PASSING;
-  server::Registry& registry = served_[asked_]->registry;
-  if (!std::exchange(run.is_registered, true)) {
-    v1::RegisterRequest request;
-    v1::Instance& instance = *request.add_instances();
-    instance.set_service(kGuardedService);
-    instance.set_id(program.id);
-    instance.set_address("host" + program.id);
-    instance.add_ports()->set_number(80);
-    if (is_checked_) {
-      v1::Check& check = *instance.add_checks();
-      check.set_id(program.id);
-      check.mutable_http();
-      check.set_interval_ms(7000);
-      check.set_timeout_ms(1000);
-      check.set_failing_after(1);
-    } else {
-      instance.set_ttl_s(10);
-      instance.set_state(state);
-    }
-    run.next_heartbeat = now() + Between(absl::Seconds(1), absl::Seconds(3));
-    registry.Register(Caller::Anonymous(), request,
-                      [&run](const auto& answer) { run.is_registered &= answer.ok(); });
-  } else if (!is_checked_ && now() >= run.next_heartbeat) {
-    run.next_heartbeat = now() + absl::Seconds(3);
-    v1::HeartbeatRequest request;
-    v1::Heartbeat& heartbeat = *request.add_heartbeats();
-    heartbeat.mutable_instance()->set_service(kGuardedService);
-    heartbeat.mutable_instance()->set_id(program.id);
-    heartbeat.set_state(state);
-    registry.Heartbeat(Caller::Anonymous(), request, [&run](const auto& answer) {
-      run.is_registered &= !answer.ok() || answer->not_found().empty();
-    });
-  }
-}
-
-void RolloutWorld::End(Program& program, bool cleanly, absl::Duration pause) {
-  if (cleanly) Report(program, /*closing=*/true);
-  if (cleanly && program.run.is_registered) {
-    v1::DeregisterRequest request;
-    request.add_instances()->set_service(kGuardedService);
-    request.mutable_instances(0)->set_id(program.id);
-    served_[asked_]->registry.Deregister(Caller::Anonymous(), request, [](const auto&) {});
-  }
-  Disconnect(program);
-  program.run = {};
-  program.starts_at = now() + pause;
 }
 
 // --- Members ---
@@ -301,22 +326,23 @@ bool RolloutWorld::Serves(size_t member) const {
   return served_[member] != nullptr && !members_[member]->paused();
 }
 
-void RolloutWorld::Start(size_t member) {
+size_t RolloutWorld::AnyMember() {
+  const size_t member = dice_.Below(members_.size());
+  return Serves(member) ? member : asked_;
+}
+
+void RolloutWorld::StartMember(size_t member) {
   members_[member]->Start();
   served_[member] = std::make_unique<Served>(*this, member);
 }
 
-void RolloutWorld::Kill(size_t member, bool silent) {
-  served_[member].reset();
-  members_[member]->Crash(silent);
-}
-
-void RolloutWorld::LoseMember(absl::Duration time) {
+RolloutScript RolloutWorld::LoseMember(int seconds) {
   const size_t member = (asked_ + 1 + dice_.Below(2)) % members_.size();
   const bool freezes = dice_.Below(3) == 0;
-  freezes ? members_[member]->Pause() : Kill(member, /*silent=*/dice_.Chance(0.5));
-  Pass(time);
-  freezes ? members_[member]->Resume() : Start(member);
+  if (!freezes) served_[member].reset();
+  freezes ? members_[member]->Pause() : members_[member]->Crash(/*silent=*/dice_.Chance(0.5));
+  co_await For(seconds);
+  freezes ? members_[member]->Resume() : StartMember(member);
   unnoticed_.clear();
 }
 

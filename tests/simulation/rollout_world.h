@@ -1,100 +1,144 @@
-// Three members with the production services, and programs that follow the children of one configuration. The
-// judge decides what a release does to each program.
+// Three members with the production service for configurations, and a platform whose programs follow the
+// children of one configuration. Scripts make things happen there, in whole seconds. The rollout starts at
+// second 0.
 #ifndef CAIRN_TESTS_SIMULATION_ROLLOUT_WORLD_H_
 #define CAIRN_TESTS_SIMULATION_ROLLOUT_WORLD_H_
 
+#include <coroutine>
+#include <cstdlib>
 #include <deque>
+#include <functional>
+#include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "proto/cairn/v1/config.pb.h"
+#include "server/services/config/instance_health.h"
 #include "tests/simulation/judge.h"
 
 namespace cairn::sim {
 
+// A coroutine that starts at once, and that the world owns while it sleeps.
+struct RolloutScript {
+  struct promise_type {  // NOLINT(readability-identifier-naming)
+    static RolloutScript get_return_object() { return {}; }
+    static std::suspend_never initial_suspend() { return {}; }
+    static std::suspend_never final_suspend() noexcept { return {}; }
+    static void return_void() {}
+    static void unhandled_exception() { std::abort(); }
+  };
+};
+
 class RolloutWorld {
  public:
-  enum class Harm : uint8_t {
-    kNone,
-    kRejects,
-    kCrashes,        // A supervisor starts it again.
-    kDies,           // Nothing starts it again.
-    kTurnsCritical,  // Its heartbeats or its checks say so.
-    kFallsSilent,    // It still watches, but sends no heartbeat and answers no check.
-    kHangs,
-    kIsTerminated,  // It ends cleanly, and a supervisor starts it again.
-    // These two hit only the runs that start on the release.
-    kNeverGetsHealthy,
-    kNeverRegisters,
-  };
+  // ECS restarts a program under a new id, the others under its own, and nothing does on a bare host.
+  enum class Platform : uint8_t { kDeployment, kStatefulSet, kSystemd, kEcs, kBare };
   struct Connection;
-  struct Program {
-    std::string id, name_space;
-    bool is_job = false;  // It has no instance, and ends after `delay`.
-    Harm on_base = Harm::kNone, on_target = Harm::kNone;
-    absl::Duration delay = {};    // until a harm shows
-    absl::Duration backoff = {};  // until a supervisor starts it again
-    absl::Duration warm_up = {};  // until a new run is healthy
-    absl::Duration sick_until = {};
+  struct Run {
+    std::string id;
+    int space = 0, slot = 0;  // The slot is the replica that it fills, or -1 for a job.
+    int restarts = 0, serial = 0;
+    std::set<std::string> troubles = {"boot"};  // Any of them makes it unhealthy.
+    bool is_alive = true, has_release = false, began_on_release = false, rejects = false,
+         needs_restart = false;
+    std::optional<int> hangs_since = {};
+    std::string version = {}, reported = {};
+    int64_t revision = 0;
+    int connects_at = 0;
+    std::shared_ptr<Connection> connection = {};
+  };
+  using Reaction = std::function<void(RolloutWorld&, Run&)>;
+  struct Setup {
+    std::vector<Platform> platforms;
+    Reaction release = nullptr;  // what the release does to a run
+    bool has_pods = true, is_repair = false;
+    bool fetches = false;  // The programs use Spring's own client, and are refreshed once a minute.
+  };
+  struct Sleep {
+    static bool await_ready() { return false; }
+    void await_suspend(std::coroutine_handle<> script) const {
+      world.agenda_.emplace(world.now_ + seconds, script);
+    }
+    static void await_resume() {}
 
-    absl::Duration starts_at = {};  // of the present or the next run
-    uint32_t runs = 0;
-    struct Run {
-      bool is_alive = false, is_registered = false, has_target = false, began_on_target = false;
-      std::string version = {}, reported = {};
-      int64_t revision = 0;
-      Harm harm = Harm::kNone;
-      absl::Duration harm_at = {}, next_heartbeat = {}, reconnects_at = {};
-      std::shared_ptr<Connection> connection = {};
-    } run = {};
+    RolloutWorld& world;
+    int seconds;
   };
 
-  explicit RolloutWorld(uint64_t seed, uint64_t fewest = 2);
+  RolloutWorld(uint64_t seed, Setup setup);
   ~RolloutWorld();
 
-  Dice& dice() { return dice_; }
-  absl::Duration now() const { return scheduler_.now(); }
-  absl::Duration bake() const { return bake_; }
-  std::deque<Program>& programs() { return programs_; }
-  absl::Duration Between(absl::Duration shortest, absl::Duration longest);
-  void Pass(absl::Duration time);
-
-  // As `rollout start --bake TIME --service shop`.
-  absl::Status StartRollout();
+  // Returns the rollout when it has ended, or after almost three hours.
+  v1::Rollout Play();
   v1::Rollout Status();
 
-  Program& AddProgram(const std::string& name_space);
-  // The next run starts after `pause`.
-  void End(Program& program, bool cleanly, absl::Duration pause = absl::InfiniteDuration());
-  // Kills, freezes or restarts a member for so long.
-  void LoseMember(absl::Duration time);
+  int now() const { return now_; }
+  int Between(int least, int most) {
+    return least + static_cast<int>(dice_.Below(static_cast<uint64_t>(most - least) + 1));
+  }
+  Sleep For(int seconds) { return {*this, std::max(seconds, 0)}; }
+  Sleep UntilSomeTime() { return For(Between(-20, 3 * bake - 10) - now_); }
+  // Returns that share of the living replicas and at least one, in random order.
+  std::vector<Run*> Some(double share);
+  std::vector<Run*> Living();
+
+  Run& Start(int space, int slot, const std::string& id = "", int restarts = 0);
+  void End(Run& run, bool says_goodbye, bool restarts = true);
+  RolloutScript Trouble(Run& run, std::string name, int seconds = 1'000'000);
+  void Disconnect(Run& run, int seconds);
+  // Kills or freezes a member for so long.
+  RolloutScript LoseMember(int seconds);
 
  private:
   struct Served;
-
-  absl::Status Publish(v1::PublishRequest request);
-  void Start(size_t member);
-  void Kill(size_t member, bool silent);
-  bool Serves(size_t member) const;
-  void Tick();
-  void Live(Program& program);
-  void Follow(Program& program);
-  void Disconnect(Program& program);
-  void Report(const Program& program, bool closing);
-  void KeepRegistered(Program& program);
-  bool Shows(const Program& program, Harm harm) const {
-    return program.run.harm == harm && now() >= program.run.harm_at;
-  }
-  bool IsSick(const Program& program) const;
+  struct Instance {
+    server::InstanceHealth health;
+    int serial = 0;  // of its run
+    std::optional<int> silent_since = {};
+  };
 
   Scheduler scheduler_;
   Dice dice_;
+
+ public:
+  const Setup setup;
+  const int size, bake;
+  const Platform platform = setup.platforms[dice_.Below(setup.platforms.size())];
+  const bool is_lucky = dice_.Chance(0.5);  // chooses between two forms of a scenario
+  const int delay_of_harm = Between(5, bake / 2);
+  int boot = Between(2, 25), next_id = 1000;
+  std::vector<int> spaces;    // of each first replica
+  std::map<int, Run*> slots;  // the latest run of each wanted replica
+  std::optional<int> harmed_at;
+  std::string mistake;  // that a script has found in the choice of canaries
+  Reaction on_start;
+
+ private:
+  absl::Status Publish(v1::PublishRequest request);
+  void Pass(absl::Duration time);
+  void StartMember(size_t member);
+  bool Serves(size_t member) const;
+  size_t AnyMember();
+  void Live(Run& run);
+  void Follow(Run& run);
+  void Fetch(Run& run);
+  void Take(Run& run, const std::string& version);
+  void Report(const Run& run, bool closing);
+  RolloutScript Restart(Run& run);
+  void AgeInstances();
+
   Network network_{scheduler_, dice_};
-  const absl::Duration bake_;
-  const size_t asked_ = dice_.Below(3);        // No fault hits this member.
-  const bool is_checked_ = dice_.Chance(0.5);  // Otherwise instances have a TTL.
-  std::deque<Program> programs_;               // by id
+  const size_t asked_ = dice_.Below(3);  // No fault hits this member.
+  const bool has_service_ =
+      setup.fetches || dice_.Chance(0.5);  // Otherwise the programs report their health themselves.
+  int now_ = -900;
+  int64_t rollout_id_ = 0;
+  std::deque<Run> runs_;
+  std::map<std::string, Instance> instances_;  // by id
+  std::multimap<int, std::coroutine_handle<>> agenda_;
   std::vector<std::shared_ptr<Connection>>
       unnoticed_;  // Programs have left them while their member is frozen.
   std::vector<std::unique_ptr<Member>> members_;

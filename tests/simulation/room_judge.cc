@@ -112,7 +112,7 @@ std::string TeamStopsNoOthers(uint64_t seed) {
   return world.HasAllHistory() ? "" : world.Miss("history is lost");
 }
 
-constexpr JudgeRow kRoomRows[] = {
+const JudgeRow kRoomRows[] = {
     {"History grows beside current data of up to 85 %. Writes go on.", WritesGoOn},
     {"History takes under a tenth of the room that is left. It stays across elections.", SmallHistoryStays},
     {"A disk suddenly fills, and dropping history would not end the alarm. History stays.",

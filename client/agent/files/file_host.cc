@@ -42,7 +42,10 @@ void FileHost::Run(const std::stop_token& stop) {
     lock.lock();
     file_ = std::move(file);
     done_ = number;
-    if (file_.ok() && done_ == asked_) (*file_)->SetInstances(lists_);
+    if (file_.ok() && done_ == asked_) {
+      (*file_)->SetInstances(lists_);
+      (*file_)->SetAilment(ailment_);
+    }
     changed_.notify_all();
   }
 }
@@ -51,6 +54,12 @@ void FileHost::SetInstances(ServiceLists lists) {
   const std::lock_guard lock(mutex_);
   lists_ = std::move(lists);
   if (file_.ok() && done_ == asked_) (*file_)->SetInstances(lists_);
+}
+
+void FileHost::SetAilment(std::string why) {
+  const std::lock_guard lock(mutex_);
+  ailment_ = std::move(why);
+  if (file_.ok() && done_ == asked_) (*file_)->SetAilment(ailment_);
 }
 
 void FileHost::AddReport(client::Json* reports) const {

@@ -30,6 +30,7 @@ class FileHost {
   const std::optional<FileConfig>& config() const { return config_; }
 
   void SetInstances(ServiceLists lists);
+  void SetAilment(std::string why);
   // Appends nothing if the rendering has ended.
   void AddReport(client::Json* reports) const;
 
@@ -45,6 +46,7 @@ class FileHost {
   uint64_t asked_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t done_ ABSL_GUARDED_BY(mutex_) = 0;
   ServiceLists lists_ ABSL_GUARDED_BY(mutex_);
+  std::string ailment_ ABSL_GUARDED_BY(mutex_);
   absl::StatusOr<std::unique_ptr<RenderedFile>> file_ ABSL_GUARDED_BY(mutex_);
   std::jthread thread_;
 };

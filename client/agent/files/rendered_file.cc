@@ -148,6 +148,10 @@ absl::StatusOr<std::unique_ptr<RenderedFile>> RenderedFile::Start(client::Client
                                              .on_watch_status = log_watch});
   if (!follower.ok()) return follower.status();
   file->follower_ = *std::move(follower);
+  {
+    const std::lock_guard lock(file->mutex_);
+    file->started_follower_ = file->follower_.get();
+  }
   if (const absl::Status snapshot = file->follower_->snapshot_status(); !snapshot.ok()) {
     log.Warn("its snapshot cannot be used, and will be written anew",
              {{"file", wanted.target}, {"error", snapshot}});
@@ -207,6 +211,10 @@ std::optional<mode_t> RenderedFile::ModeOf(const std::string& text,
 RenderedFile::~RenderedFile() {
   if (follower_ != nullptr) follower_->IgnoreRejections();
   stop_.request_stop();
+  {
+    const std::lock_guard lock(mutex_);
+    started_follower_ = nullptr;
+  }
   follower_.reset();
   if (from_snapshot_.joinable()) from_snapshot_.join();
   if (from_instances_.joinable()) from_instances_.join();
@@ -240,8 +248,10 @@ void RenderedFile::WatchTarget() {
       next_repair = now + absl::ToChronoSeconds(kRetry);
     }
     std::string problem = ProblemOfTarget();
+    const bool needs_restart = NeedsRestart();
     active_until_ = std::chrono::steady_clock::now();
     const std::lock_guard lock(mutex_);
+    if (!needs_restart && started_follower_ != nullptr) started_follower_->NoteRestarted();
     if (!problem.empty() && problem != target_problem_ && !stop.stop_requested())
       log_.Warn("file not in place", {{"file", config_.target}, {"error", problem}});
     target_problem_ = std::move(problem);
@@ -257,6 +267,26 @@ void RenderedFile::Repair(bool is_missing) {
   }
   reload_status_ = config_.reload.empty() ? absl::OkStatus() : RunReload();
   if (is_missing) installed_.AcceptFile();
+}
+
+// The marker may be a link that leads nowhere, as systemd's are. The text is compared too, because an aborted
+// rollout brings back the text that the program still runs on.
+bool RenderedFile::NeedsRestart() {
+  if (config_.start_marker.empty()) return false;
+  struct stat marker = {}, target = {};
+  const auto time_of = [](const struct stat& file) {
+    return std::pair(file.st_mtim.tv_sec, file.st_mtim.tv_nsec);
+  };
+  if (lstat(config_.start_marker.c_str(), &marker) == 0 && stat(config_.target.c_str(), &target) == 0 &&
+      time_of(marker) >= time_of(target))
+    started_with_ = text_hash_;
+  return started_with_ != text_hash_;
+}
+
+void RenderedFile::SetAilment(const std::string& why) {
+  const std::lock_guard lock(mutex_);
+  if (started_follower_ == nullptr) return;
+  why.empty() ? started_follower_->SetHealthy() : started_follower_->SetUnhealthy(why);
 }
 
 std::string RenderedFile::ProblemOfTarget() {
@@ -331,6 +361,7 @@ absl::Status RenderedFile::Apply(const client::Configuration& configuration) {
     // again.
     if (!status.ok() && !absl::IsCancelled(status)) return absl::UnavailableError(status.message());
   }
+  if (status.ok() && NeedsRestart()) return client::NeedsRestart(config_.target + " is read only at a start");
   return status;
 }
 
@@ -377,9 +408,13 @@ absl::Status RenderedFile::Install(const client::Configuration& configuration, c
   }
   if (!text.ok()) return text.status();
   const std::optional<mode_t> mode = ModeOf(*text, configuration, lists, installed_.access());
+  NeedsRestart();  // The program may have started on the old text since the last look.
   absl::Status status =
       FileHas(config_.target, *text, mode) ? absl::OkStatus() : Replace(*text, mode, configuration);
-  if (status.ok()) installed_.Remember(*text, mode.has_value());
+  if (status.ok()) {
+    installed_.Remember(*text, mode.has_value());
+    text_hash_ = std::hash<std::string>()(*text);
+  }
   return status;
 }
 

@@ -56,6 +56,8 @@ class RenderedFile {
   const FileConfig& config() const { return config_; }
 
   void SetInstances(ServiceLists lists);
+  // Tells rollouts why the file's program is unhealthy. An empty text means that it is healthy.
+  void SetAilment(const std::string& why);
 
   // Looks at the target without the usual pause.
   void LookNow();
@@ -77,6 +79,8 @@ class RenderedFile {
   void WatchTarget();
   // Restores the file if it is missing, and runs the reload command.
   void Repair(bool is_missing) ABSL_EXCLUSIVE_LOCKS_REQUIRED(install_mutex_);
+  // True if the program has not started since the target got its present text.
+  bool NeedsRestart() ABSL_EXCLUSIVE_LOCKS_REQUIRED(install_mutex_);
   std::string ProblemOfTarget() ABSL_EXCLUSIVE_LOCKS_REQUIRED(install_mutex_);
   // Installs the file, and logs and records the result.
   absl::Status Update(const client::Configuration& configuration)
@@ -107,6 +111,9 @@ class RenderedFile {
   bool configuration_applied_ ABSL_GUARDED_BY(install_mutex_) = false;
   std::set<std::string> warnings_ ABSL_GUARDED_BY(install_mutex_);  // of the last rendering
   InstalledText installed_ ABSL_GUARDED_BY(install_mutex_);
+  // Hashes of the target's text, and of the text that the program has started with.
+  std::optional<size_t> text_hash_ ABSL_GUARDED_BY(install_mutex_);
+  std::optional<size_t> started_with_ ABSL_GUARDED_BY(install_mutex_);
   // The results of the two parts of the last Repair().
   absl::Status restore_status_ ABSL_GUARDED_BY(install_mutex_);
   absl::Status reload_status_ ABSL_GUARDED_BY(install_mutex_);
@@ -121,6 +128,8 @@ class RenderedFile {
   std::string target_problem_ ABSL_GUARDED_BY(mutex_);  // empty while the target is as the agent left it
   std::condition_variable_any look_asked_;
   bool looks_now_ ABSL_GUARDED_BY(mutex_) = false;
+  client::ConfigFollower* started_follower_ ABSL_GUARDED_BY(mutex_) =
+      nullptr;  // `follower_`, for other threads
 
   // Last: their threads use all of the above. The follower's waits for the other before it does anything.
   std::thread from_snapshot_;

@@ -49,6 +49,12 @@ void RenderedFiles::UpdateInstances(const WatchedServices& watched) {
   }
 }
 
+void RenderedFiles::UpdateHealth(const LocalServices& services) {
+  for (auto& [target, host] : files_) {
+    if (host.config().has_value()) host.SetAilment(services.AilmentOf(host.config()->health_of));
+  }
+}
+
 client::Json RenderedFiles::Report() const {
   client::Json report = client::Json::array();
   for (const auto& [target, host] : files_) host.AddReport(&report);

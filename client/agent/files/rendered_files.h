@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/agent/files/file_host.h"
+#include "client/agent/services/local_services.h"
 #include "client/agent/services/watched_services.h"
 #include "client/agent/shared/agent_log.h"
 #include "client/agent/shared/settings.h"
@@ -29,6 +30,9 @@ class RenderedFiles {
 
   // Gives each file the current instances of the services that its template lists.
   void UpdateInstances(const WatchedServices& watched);
+
+  // Gives each file the health of the service that its `health-of` names.
+  void UpdateHealth(const LocalServices& services);
 
   // Nothing is rendered any more; a command that runs is killed.
   void Stop();

@@ -133,6 +133,19 @@ std::vector<v1::Instance> LocalServices::Instances() const {
   return instances;
 }
 
+std::string LocalServices::AilmentOf(const std::string& service) const {
+  if (service.empty()) return "";
+  for (const auto& [name, one] : services_) {
+    if (std::get<1>(name) != service || one.state == v1::INSTANCE_STATE_PASSING) continue;
+    const bool is_starting = one.state == v1::INSTANCE_STATE_STARTING;
+    const char* what = is_starting                               ? "is starting"
+                       : one.state == v1::INSTANCE_STATE_WARNING ? "warns"
+                                                                 : "is critical";
+    return absl::StrCat("instance ", std::get<2>(name), " of ", service, " ", what);
+  }
+  return "";
+}
+
 bool LocalServices::UpdateOverdue() {
   bool changed = false;
   bool any = false;

@@ -51,6 +51,9 @@ class LocalServices {
   // the healthy ones.
   std::vector<v1::Instance> Instances() const;
 
+  // Says which instance of that service does not pass its checks. Returns an empty text if all do.
+  std::string AilmentOf(const std::string& service) const;
+
   // Marks the services whose checks have failed for their `remove_after` as overdue. Returns true if any is.
   bool UpdateOverdue();
   bool IsOverdue(const ServiceConfig& config) const;

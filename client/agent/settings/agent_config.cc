@@ -300,8 +300,7 @@ std::string HostName() {
   return gethostname(name, sizeof name - 1) == 0 ? name : "localhost";
 }
 
-FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node,
-                            const std::vector<WatchConfig>& watches) {
+FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node, const AgentConfig& agent) {
   YamlSection section(yaml, node, "file");
   FileConfig file;
   file.name_space = section.Text("config");
@@ -313,11 +312,11 @@ FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node,
     section.Fail("target", absl::StrCat("'", file.target, "': write the whole path of a file, from / on"));
   }
   file.target = std::filesystem::path(file.target).lexically_normal().string();
-  ReadTemplate(section, watches, &file);
+  ReadTemplate(section, agent.watches, &file);
   if (file.name_space.empty() && file.services.empty()) {
     section.Fail("it needs config: …, or a template with {{#CAIRN_SERVICE_name}}");
   }
-  for (const char* key : {"client-id", "labels", "zone"}) {
+  for (const char* key : {"client-id", "labels", "zone", "health-of", "start-marker"}) {
     if (file.name_space.empty() && section.Has(key))
       section.Fail(key, "it only has an effect together with config: …");
   }
@@ -339,6 +338,17 @@ FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node,
   file.check_timeout = section.Time("check-timeout", file.check_timeout, kShortest, absl::Hours(1));
   file.reload = section.Texts("reload");
   file.reload_timeout = section.Time("reload-timeout", file.reload_timeout, kShortest, absl::Hours(1));
+  file.health_of = section.Text("health-of");
+  const auto has_name = [&file](const ServiceConfig& one) {
+    return one.instance.service() == file.health_of;
+  };
+  if (!file.health_of.empty() && std::ranges::none_of(agent.services, has_name))
+    section.Fail("health-of",
+                 absl::StrCat("'", file.health_of, "' is not under services: add it there, with checks"));
+  file.start_marker = section.Text("start-marker");
+  if (!file.start_marker.empty() && file.start_marker.front() != '/')
+    section.Fail("start-marker",
+                 absl::StrCat("'", file.start_marker, "': write the whole path of a file, from / on"));
   section.RefuseOthers();
   return file;
 }
@@ -396,7 +406,7 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   });
   std::set<std::string> targets;
   section.Each("files", kMostFiles, [&](const formats::Node& each) {
-    config.files.push_back(ReadRenderedFile(file, each, config.watches));
+    config.files.push_back(ReadRenderedFile(file, each, config));
     if (!config.has_cluster && !config.files.back().name_space.empty()) {
       file.Fail(each, "file: config needs a cluster, because gossip carries only instances");
     }

@@ -140,6 +140,7 @@ absl::StatusOr<Listing> ListScope(ConfigClient& config, const std::vector<std::s
         request.set_after(summary.namespace_());
       }
       listing.knows_baking = page->knows_baking();
+      listing.knows_canaries = page->knows_canaries();
       more = page->more() && !page->configs().empty();
     }
   }

@@ -57,15 +57,17 @@ void ReadRollout(YamlFile& file, const Node& node, DeclaredConfig* config) {
   options.service_namespace = text("service-namespace");
   options.max_unhealthy = text("max-unhealthy");
   options.within = text("within");
+  options.deadline = text("deadline");
+  options.require_restart = section.Flag("require-restart");
   if (section.Has("max-rejected"))
     options.max_rejected = section.Number("max-rejected", 0, 0, std::numeric_limits<uint32_t>::max());
   options.max_rejected_percent = ReadPercent(section, "max-rejected-percent");
   options.min_applied_percent = ReadPercent(section, "min-applied-percent").value_or(0);
   section.RefuseOthers();
   using Pair = std::pair<const char*, const char*>;
-  for (const auto& [key, needed] :
-       {Pair{"max-unhealthy", "service"}, Pair{"service-namespace", "service"},
-        Pair{"min-applied-percent", "within"}, Pair{"within", "min-applied-percent"}}) {
+  for (const auto& [key, needed] : {Pair{"max-unhealthy", "service"}, Pair{"service-namespace", "service"},
+                                    Pair{"require-restart", "bake"}, Pair{"min-applied-percent", "within"},
+                                    Pair{"within", "min-applied-percent"}}) {
     if (section.Has(key) && !section.Has(needed))
       section.Fail(key, absl::StrCat("it needs ", needed, " too"));
   }
@@ -75,6 +77,7 @@ void ReadRollout(YamlFile& file, const Node& node, DeclaredConfig* config) {
                                                                           {{"--step", "steps"}, {"--", ""}}));
   config->rollout = *std::move(plan);
   config->needs_baking_level = options.needs_baking_level();
+  config->needs_canary_level = options.needs_canary_level();
 }
 
 // Reads one entry of `configs`.

@@ -53,6 +53,7 @@ struct Step {
   const NamespaceState* state = nullptr;
   v1::ConfigDiff diff;
   const v1::RolloutPlan* rollout = nullptr;  // null: everybody gets the release at once
+  bool repairs = false;                      // Its rollout completes at once if most clients are unhealthy.
   bool is_revert = false;                    // Only for kAbort: no publication follows.
   bool goes_back = false;                    // The declared content is current, or has been.
   bool completes = false;                    // Only for kFollow: everybody gets the release at once.

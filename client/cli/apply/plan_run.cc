@@ -222,8 +222,11 @@ absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, const Step& st
   PublicationArguments publication = PublicationOf(step, options);
   publication.dry_run = dry_run;
   publication.abort_rollout = dry_run && step.state->target.has_value();
-  return PublishEdit(session, publication, edit,
-                     {step.rollout, options.dry_run ? kCheckingDraft : kWritingDraft});
+  v1::RolloutPlan repair = step.repairs ? *step.rollout : v1::RolloutPlan();
+  repair.set_repair(true);
+  return PublishEdit(
+      session, publication, edit,
+      {step.repairs ? &repair : step.rollout, options.dry_run ? kCheckingDraft : kWritingDraft});
 }
 
 absl::Status RunPlan(Session& session, const RunOptions& options, Plan* plan) {

@@ -480,6 +480,11 @@ int Clients(Session& session, const ClientsArguments& arguments) {
   for (const v1::ConfigClientInfo& each : response->clients()) {
     std::string state = StateName(each.state());
     if (state.empty()) state = "silent";
+    if (each.needs_restart()) state = "needs a restart";
+    // The reason belongs to the last word.
+    if (each.unhealthy())
+      state =
+          each.state() == v1::CONFIG_CLIENT_STATE_REJECTED ? "unhealthy, " + state : state + ", unhealthy";
     if (!each.reason().empty()) absl::StrAppend(&state, ": ", each.reason());
     if (each.selected()) absl::StrAppend(&state, " (rollout)");
     table.Add({Printable(each.namespace_()), each.client_id().empty() ? "-" : Cell(each.client_id()),

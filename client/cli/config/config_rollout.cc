@@ -10,6 +10,7 @@
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/publish_requests.h"
 #include "client/cli/config/rollout_options.h"
+#include "client/cli/config/rollout_text.h"
 #include "client/cli/config/rollout_watch.h"
 #include "client/config_client.h"
 #include "client/terminal/runs.h"
@@ -19,14 +20,16 @@ namespace cairn::client {
 namespace {
 
 // A member of an older build would ignore the fields, and run the rollout without their protection.
-absl::Status CheckKnowsBaking(Session& session, const std::string& name_space, const char* what) {
+absl::Status CheckKnowsBaking(Session& session, const std::string& name_space, const char* what,
+                              int level = 12) {
   v1::ListConfigsRequest request;
   request.set_prefix(name_space);
   request.set_limit(1);
   const auto response = ConfigClient(session.client()).List(request);
-  if (!response.ok() || response->knows_baking()) return response.status();
+  if (!response.ok() || (level == 12 ? response->knows_baking() : response->knows_canaries()))
+    return response.status();
   return absl::FailedPreconditionError(
-      absl::StrCat(what, " feature level 12: upgrade all members, then run cairn upgrade finish"));
+      absl::StrCat(what, " feature level ", level, ": upgrade all members, then run cairn upgrade finish"));
 }
 
 // --- watch ---
@@ -34,6 +37,8 @@ absl::Status CheckKnowsBaking(Session& session, const std::string& name_space, c
 int WatchRollout(Session& session, const RolloutWatchArguments& arguments) {
   const absl::StatusOr<v1::Rollout> rollout = FollowRollout(session, arguments);
   if (!rollout.ok()) return session.FailOrNo(rollout.status());
+  if (const std::string advice = AdviceAfterAbort(*rollout); !advice.empty() && !session.json())
+    session.out() << "next: " << advice << '\n';
   return rollout->state() == v1::ROLLOUT_STATE_ABORTED ? kExitNo : kExitOk;
 }
 
@@ -74,7 +79,11 @@ struct StartArguments {
 int Start(Session& session, const StartArguments& arguments) {
   absl::StatusOr<v1::RolloutPlan> plan = PlanOf(arguments.options);
   if (!plan.ok()) return session.FailUsage(plan.status());
-  if (arguments.options.needs_baking_level()) {
+  if (arguments.options.needs_canary_level()) {
+    const absl::Status known = CheckKnowsBaking(session, arguments.publication.name_space,
+                                                "--deadline, --repair and --require-restart need", 14);
+    if (!known.ok()) return session.Fail(known);
+  } else if (arguments.options.needs_baking_level()) {
     const absl::Status known =
         CheckKnowsBaking(session, arguments.publication.name_space, "--bake, --max-lost and --service need");
     if (!known.ok()) return session.Fail(known);
@@ -122,7 +131,8 @@ void AddStart(CLI::App& rollout, Action* action) {
       "A step also selects whom the steps before it select. Clients without an id are never selected.\n"
       "With --bake, the steps are 10% and 50% unless you give some, and a step of 100% follows. Unless you "
       "give\n"
-      "other limits, one rejection then aborts the rollout, and so do over 10% that keep crashing.\n\n"
+      "other limits, a rejection, crashes or a minute of bad health then abort the rollout. So does a step\n"
+      "that has not ended after three bakes and ten minutes.\n\n"
       "Examples:\n"
       "  cairn config rollout start acme/prod/shop next --bake 10m --watch\n"
       "  cairn config rollout start acme/prod/shop next --step 5% --bake 10m --service shop --max-unhealthy "
@@ -144,8 +154,19 @@ void AddStart(CLI::App& rollout, Action* action) {
     command->get_option(choice)->needs("--to");
   command->add_option("--step", arguments->options.steps, "Whom a step selects; once for each step")
       ->allow_extra_args(false);
-  command->add_option("--bake", arguments->options.bake,
-                      "Go to the next step after this time, as in 10m, if the guard holds");
+  CLI::Option* bake =
+      command->add_option("--bake", arguments->options.bake,
+                          "Go to the next step after this time, as in 10m, if the guard holds");
+  command->add_option("--deadline", arguments->options.deadline,
+                      "Abort when a step has not ended after this time, as in 1h");
+  command
+      ->add_flag("--repair", arguments->options.repair,
+                 "It ends an outage: skip the steps, unless most clients are healthy")
+      ->needs(bake);
+  command
+      ->add_flag("--require-restart", arguments->options.require_restart,
+                 "If the canaries need a restart to use it, wait until one has restarted")
+      ->needs(bake);
   command
       ->add_option("--max-lost", arguments->options.max_lost,
                    "Abort when more clients die with the release; a number, or N%")

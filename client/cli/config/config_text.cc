@@ -42,6 +42,8 @@ Json CountsToJson(const v1::ConfigClientCounts& clients) {
           {"silent", clients.silent()},
           {"in_rollout", clients.in_rollout()},
           {"left_after_rejecting", clients.left_after_rejecting()},
+          {"needing_restart", clients.needing_restart()},
+          {"unhealthy", clients.unhealthy()},
           {"rejected", clients.rejected()},
           {"rejections", std::move(rejections)},
           {"unanswered_members", clients.unanswered_members()}};
@@ -249,6 +251,8 @@ Json ToJson(const v1::ConfigClientInfo& client) {
                {"release", client.release()}};
   if (const std::string state = StateName(client.state()); !state.empty()) json["state"] = state;
   if (!client.reason().empty()) json["reason"] = BytesToJson(client.reason());
+  if (client.needs_restart()) json["needs_restart"] = true;
+  if (client.unhealthy()) json["unhealthy"] = true;
   json["selected"] = client.selected();
   json["watching_ms"] = client.watching_ms();
   return json;
@@ -270,7 +274,12 @@ std::string CountsText(const v1::ConfigClientCounts& clients) {
         std::pair(clients.left_after_rejecting(), " left after rejecting")}) {
     if (count > 0) parts.push_back(absl::StrCat(count, words));
   }
-  return absl::StrJoin(parts, ", ");
+  std::vector<std::string> notes;
+  if (clients.needing_restart() > 0)
+    notes.push_back(absl::StrCat(clients.needing_restart(), " needing a restart"));
+  if (clients.unhealthy() > 0) notes.push_back(absl::StrCat(clients.unhealthy(), " unhealthy"));
+  return absl::StrJoin(parts, ", ") +
+         (notes.empty() ? "" : absl::StrCat(" (", absl::StrJoin(notes, ", "), ")"));
 }
 
 std::string RejectionText(const std::string& name_space, const v1::ConfigRejection& rejection) {
@@ -349,6 +358,12 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
   for (std::string& limit : LimitsOnFaults(guard)) rules.push_back(std::move(limit));
   PrintField(out, "guard", absl::StrJoin(rules, ", "));
   PrintField(out, "clients", ProgressText(rollout));
+  PrintField(out, "canaries", CanariesText(rollout));
+  if (rollout.has_deadline_in_s()) {
+    PrintField(out, "deadline",
+               absl::StrCat("the rollout ", rollout.plan().repair() ? "completes" : "aborts", " in ",
+                            RoughTimeText(rollout.deadline_in_s()), ", unless this step ends"));
+  }
   for (const std::string& rejection : rollout.rejections()) PrintField(out, "rejected", Cell(rejection));
   for (const std::string& id : rollout.lost_clients()) PrintField(out, "lost", Cell(id));
   for (const std::string& id : rollout.unhealthy_instances()) PrintField(out, "unhealthy", Cell(id));
@@ -357,6 +372,7 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
                absl::StrCat("by ", Printable(rollout.moved_by())));
   }
   PrintField(out, "reason", WithChild(rollout, rollout.reason()));
+  PrintField(out, "next", AdviceAfterAbort(rollout));
 }
 
 std::string ProgressText(const v1::Rollout& rollout) {

@@ -63,6 +63,17 @@ absl::StatusOr<v1::RolloutPlan> PlanOf(const RolloutOptions& options) {
   }
   if (plan.steps().empty() && plan.bake_s() == 0)
     return absl::InvalidArgumentError("--step is required, unless --bake is given");
+  if (!options.deadline.empty()) {
+    const absl::Duration deadline = PeriodOrZero(options.deadline);
+    if (deadline <= absl::Seconds(plan.bake_s()) || deadline > absl::Hours(30 * 24)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("--deadline ", Quoted(options.deadline),
+                       " is not a time above the bake and up to 30d: write it like 45m or 1d"));
+    }
+    plan.set_deadline_s(static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(deadline, absl::Seconds(1)))));
+  }
+  if (options.repair) plan.set_repair(true);
+  if (options.require_restart) plan.set_requires_restart(true);
   v1::RolloutGuard guard;
   if (absl::Status status = ParseLimitsOnFaults(options, &guard); !status.ok()) return status;
   if (options.max_rejected.has_value()) guard.set_max_rejected(*options.max_rejected);

@@ -19,10 +19,12 @@ struct RolloutOptions {
   std::optional<uint32_t> max_rejected;
   std::optional<double> max_rejected_percent;
   double min_applied_percent = 0;
-  std::string within, bake, max_lost, max_unhealthy, service, service_namespace;
+  std::string within, bake, max_lost, max_unhealthy, service, service_namespace, deadline;
+  bool repair = false, require_restart = false;
 
   // A member below feature level 12 would ignore such options.
   bool needs_baking_level() const { return !bake.empty() || !max_lost.empty() || !service.empty(); }
+  bool needs_canary_level() const { return !deadline.empty() || repair || require_restart; }
 };
 
 // INVALID_ARGUMENT names the wrong option.

@@ -48,6 +48,7 @@ Json IdsToJson(const google::protobuf::RepeatedPtrField<std::string>& ids) {
 }
 
 void AddLimitsOnFaults(const v1::RolloutGuard& guard, Json* json) {
+  if (guard.names_canaries()) (*json)["names_canaries"] = true;
   if (guard.lost_limit_is_implied()) (*json)["lost_limit_is_implied"] = true;
   if (guard.unhealthy_limit_is_implied()) (*json)["unhealthy_limit_is_implied"] = true;
   if (guard.has_max_lost()) (*json)["max_lost"] = guard.max_lost();
@@ -97,12 +98,34 @@ std::string FetchersText(const v1::Rollout& rollout) {
                       absl::StrJoin(parts, ", "));
 }
 
+std::string CanariesText(const v1::Rollout& rollout) {
+  std::vector<std::string> names;
+  for (const v1::RolloutCanary& canary : rollout.canaries())
+    names.push_back(Printable(canary.namespace_() == rollout.namespace_()
+                                  ? canary.id()
+                                  : canary.id() + " of " + canary.namespace_()));
+  return absl::StrJoin(names, ", ") +
+         (!names.empty() && names.size() < rollout.selected() ? " and others" : "");
+}
+
+std::string AdviceAfterAbort(const v1::Rollout& rollout) {
+  if (rollout.state() != v1::ROLLOUT_STATE_ABORTED || rollout.moved_by() != "guard") return "";
+  return absl::StrCat(
+      "clients have the earlier release again; restart those that are down. Correct the release. If the "
+      "cause lay elsewhere, start the rollout again with --to ",
+      rollout.target(), " in place of the draft");
+}
+
 std::vector<std::string> LimitsOnFaults(const v1::RolloutGuard& guard) {
   std::vector<std::string> limits;
   if (guard.has_max_lost()) limits.push_back(absl::StrCat("at most ", guard.max_lost(), " lost"));
-  if (guard.has_max_lost_percent())
+  if (guard.names_canaries() && guard.lost_limit_is_implied()) {
+    limits.emplace_back("no crashes that the release explains");
+  } else if (guard.has_max_lost_percent()) {
     limits.push_back(absl::StrCat("at most ", guard.max_lost_percent(),
                                   guard.lost_limit_is_implied() ? " % keep crashing" : " % lost"));
+  }
+  if (guard.names_canaries() && guard.service().empty()) limits.emplace_back("at most 10 % stay unhealthy");
   const std::string unhealthy =
       absl::StrCat(" of ", Printable(guard.service()),
                    guard.unhealthy_limit_is_implied() ? " stay unhealthy" : " unhealthy");
@@ -128,6 +151,12 @@ void AddClockAndFaults(const v1::Rollout& rollout, Json* json) {
   all["lost_clients"] = IdsToJson(rollout.lost_clients());
   all["unhealthy"] = rollout.unhealthy();
   all["unhealthy_instances"] = IdsToJson(rollout.unhealthy_instances());
+  if (rollout.plan().has_deadline_s()) all["deadline_s"] = rollout.plan().deadline_s();
+  if (rollout.has_deadline_in_s()) all["deadline_in_s"] = rollout.deadline_in_s();
+  if (rollout.plan().repair()) all["repair"] = true;
+  if (rollout.plan().requires_restart()) all["requires_restart"] = true;
+  for (const v1::RolloutCanary& canary : rollout.canaries())
+    all["canaries"].push_back({{"namespace", canary.namespace_()}, {"id", BytesToJson(canary.id())}});
   if (rollout.plan().bake_s() == 0) return;
   all["bake_s"] = rollout.plan().bake_s();
   all["skipped_steps"] =

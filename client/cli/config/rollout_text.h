@@ -19,6 +19,10 @@ std::string RoughTimeText(uint32_t seconds);
 std::string ClockText(const v1::Rollout& rollout);
 // Begins with "; ", unless the rollout has no clients that only fetch.
 std::string FetchersText(const v1::Rollout& rollout);
+// The ids of the first canaries, or "".
+std::string CanariesText(const v1::Rollout& rollout);
+// What to do next. Empty unless the guard has aborted the rollout.
+std::string AdviceAfterAbort(const v1::Rollout& rollout);
 // Such as "at most 10 % lost".
 std::vector<std::string> LimitsOnFaults(const v1::RolloutGuard& guard);
 // Adds the clock, the faults and their limits to the object of a rollout.

@@ -48,6 +48,7 @@ class RolloutScreen {
     // A log gets no line for each tick of the clock.
     v1::Rollout compared = rollout;
     if (session_.json() || session_.progress() == nullptr) compared.clear_next_step_in_s();
+    compared.clear_deadline_in_s();
     std::string state = session_.json() ? ToJson(compared).dump() : ProgressText(compared);
     if (state == last_) return;
     last_ = std::move(state);

@@ -35,6 +35,7 @@ type Client struct {
 	service             atomic.Pointer[string] // the first service that the client has registered
 	hasNamedCertificate atomic.Bool
 	hasFailed           atomic.Bool
+	health              programHealth
 	hasHadAnswer        atomic.Bool
 	current             atomic.Int32                  // index of the member that gets the next call
 	isAway              atomic.Bool                   // returnToFirst runs

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"reflect"
 	"runtime"
@@ -24,6 +25,7 @@ type ConfigOptions struct {
 	Zone   string
 	// Apply receives each configuration, including the local copy, one at a time. An error rejects the
 	// configuration: the watch keeps the previous one, and the cluster gets the error's text.
+	// The result of NeedsRestart accepts the configuration.
 	// A nil Apply accepts everything. Apply must not close the watch.
 	Apply func(*Config) error
 }
@@ -212,7 +214,13 @@ func (s *configSource) judge(whole *api.GetConfigResponse) error {
 		Namespace: s.request.Namespace, ClientId: s.request.Client.Id, Version: whole.Version,
 	}
 	config := configOf(whole)
-	if err := s.offer(config); err != nil {
+	restart, err := s.offer(config)
+	if restart != nil {
+		needsRestart := true
+		s.verdict.NeedsRestart = &needsRestart
+		s.verdict.Reason = plainText(config.withoutSecrets(string(*restart)), maxNoteBytes)
+	}
+	if err != nil {
 		s.verdict.Rejected, s.verdict.Reason = true, plainText(config.withoutSecrets(err.Error()), maxNoteBytes)
 		return rejectedError{whole.Release, err, s.loggable(err)}
 	}
@@ -221,9 +229,13 @@ func (s *configSource) judge(whole *api.GetConfigResponse) error {
 	return nil
 }
 
-func (s *configSource) offer(config *Config) error {
+func (s *configSource) offer(config *Config) (restart *restartError, rejection error) {
 	s.hadSecrets = s.hadSecrets || len(config.secrets) > 0
-	return s.apply(config)
+	rejection = s.apply(config)
+	if restart = new(restartError); errors.As(rejection, restart) {
+		return restart, nil
+	}
+	return nil, rejection
 }
 
 // loggable withholds a reason that could quote a part of a secret, which no search finds.
@@ -235,32 +247,49 @@ func (s *configSource) loggable(reason error) string {
 }
 
 // startReport repeats the verdict until the member counts it, the stream ends or a newer verdict replaces it.
-// It returns a channel that is closed then.
+// It returns a channel that is closed then. Each later change of the program's health sends the verdict again.
 func (s *configSource) startReport(ctx context.Context, m *member) <-chan struct{} {
 	s.stopReport()
 	// The stream's context carries a token that may have expired, so the report only shares its end.
 	ctx, s.stopReport = context.WithCancel(withoutValues{ctx})
-	verdict, ended := s.verdict, make(chan struct{})
-	counted, complained := verdict.ClientId == "", false
-	send := within(s.client.options.Timeout, func(ctx context.Context, m *member) error {
-		response, err := api.NewConfigClient(m.conn).ReportConfig(ctx, verdict)
-		counted = response.GetCounted()
-		return err
-	})
+	verdict, config, ended := s.verdict, s.received, make(chan struct{})
 	go func() {
-		defer close(ended)
-		for pause := firstPause; !counted && ctx.Err() == nil; {
-			err := s.client.callMember(ctx, m, send)
-			if err != nil && !isMemberFault(err) && ctx.Err() == nil && !complained {
-				complained = true
-				s.client.options.OnError(fmt.Errorf("cannot report on %s: %w", verdict.Namespace, err))
-			}
-			if !counted {
-				pause = backOff(ctx, pause)
+		changed := s.deliver(ctx, m, verdict, config)
+		close(ended)
+		for changed != nil {
+			select {
+			case <-changed:
+				changed = s.deliver(ctx, m, verdict, config)
+			case <-ctx.Done():
+				return
 			}
 		}
 	}()
 	return ended
+}
+
+// deliver returns a channel that is closed when the reported health is out of date, or nil if nothing was counted.
+func (s *configSource) deliver(
+	ctx context.Context, m *member, verdict *api.ReportConfigRequest, config *Config,
+) <-chan struct{} {
+	complained := false
+	for pause := firstPause; verdict.ClientId != "" && ctx.Err() == nil; pause = backOff(ctx, pause) {
+		health, changed := s.client.health.latest()
+		counted := false
+		err := s.client.callMember(ctx, m, within(s.client.options.Timeout, func(ctx context.Context, m *member) error {
+			response, err := api.NewConfigClient(m.conn).ReportConfig(ctx, health.addTo(verdict, config))
+			counted = response.GetCounted()
+			return err
+		}))
+		if counted {
+			return changed
+		}
+		if err != nil && !isMemberFault(err) && ctx.Err() == nil && !complained {
+			complained = true
+			s.client.options.OnError(fmt.Errorf("cannot report on %s: %w", verdict.Namespace, err))
+		}
+	}
+	return nil
 }
 
 type withoutValues struct{ context.Context }
@@ -276,7 +305,7 @@ func (s *configSource) useLocalCopy() {
 	}
 	config := configOf(&saved)
 	config.Cached = true
-	if err := s.offer(config); err != nil {
+	if _, err := s.offer(config); err != nil {
 		rejection := rejectedError{config.Release, err, s.loggable(err)}
 		s.client.options.OnError(fmt.Errorf("the local copy %s was rejected: %w", s.copy.path, rejection))
 		return

@@ -15,12 +15,25 @@ export interface ConfigOptions {
   /** Rollouts select clients by labels and zone. */
   labels?: Readonly<Record<string, string>>;
   zone?: string;
-  /** Receives each configuration, one at a time. An exception rejects it, and operators see the message. */
+  /**
+   * Receives each configuration, one at a time. An exception rejects it, and operators see the message.
+   * It returns a `NeedsRestart` for a configuration that takes effect only after a restart.
+   */
   apply?: (config: TypedConfig) => unknown;
   /** A file that keeps the last applied configuration, for a start while the cluster is away. */
   cacheFile?: string;
   /** The name under which `cairn config clients` lists the watch. */
   clientName?: string;
+}
+
+/** `apply` returns this to accept a configuration that the program uses only after a restart. */
+export class NeedsRestart {
+  /** Operators see it, so it should name the keys. */
+  readonly why: string;
+
+  constructor(why = "") {
+    this.why = why;
+  }
 }
 
 const WITHHELD =
@@ -32,6 +45,7 @@ interface Report {
   version: string;
   rejected: boolean;
   reason: string;
+  needsRestart?: true;
 }
 
 /** Follows a configuration. Iterate over it to get each configuration that was applied. */
@@ -42,6 +56,8 @@ export class ConfigFollower extends Follower<TypedConfig> {
   /** The member that serves the watch. Only that member counts reports. */
   #member: Member | undefined;
   #report: Report | undefined;
+  /** Why the program is unhealthy. */
+  #ailment: string | undefined;
   #reporting: Promise<void> = Promise.resolve();
   #reportNumber = 0;
   #hasHadSecrets = false;
@@ -60,6 +76,21 @@ export class ConfigFollower extends Follower<TypedConfig> {
   /** The last configuration that was applied. */
   get current(): TypedConfig {
     return this.value;
+  }
+
+  /** Says that the program does not work at present. That holds a rollout's step until `setHealthy`. */
+  setUnhealthy(why: string): void {
+    this.#setHealth(plainLine(withoutSecrets(why, this.current)));
+  }
+
+  setHealthy(): void {
+    this.#setHealth(undefined);
+  }
+
+  #setHealth(ailment: string | undefined): void {
+    if (ailment === this.#ailment) return;
+    this.#ailment = ailment;
+    this.#sendReport();
   }
 
   /** Ends the watch, and tells the cluster so. A rollout then does not count the program as lost. */
@@ -142,10 +173,14 @@ export class ConfigFollower extends Follower<TypedConfig> {
 
   /** @internal */
   protected override async accept(config: TypedConfig, fromCluster: boolean): Promise<void> {
-    const report = { version: config.version, rejected: false, reason: "" };
+    const report: Report = { version: config.version, rejected: false, reason: "" };
     this.#hasHadSecrets ||= config.secretKeys.length > 0;
     try {
-      await this.#options.apply?.(config);
+      const answer = await this.#options.apply?.(config);
+      if (answer instanceof NeedsRestart) {
+        report.needsRestart = true;
+        report.reason = plainLine(withoutSecrets(answer.why, config));
+      }
     } catch (error) {
       report.rejected = true;
       const reason = withoutSecrets(messageOf(error), config);
@@ -165,7 +200,9 @@ export class ConfigFollower extends Follower<TypedConfig> {
   }
 
   async #repeatUntilCounted(number: number): Promise<void> {
-    const request = { ...this.#report, namespace: this.namespace, clientId: this.#options.id };
+    const reason = this.#report?.rejected ? this.#report.reason : this.#ailment;
+    const health = this.#ailment === undefined ? {} : { unhealthy: true, reason };
+    const request = { ...this.#report, ...health, namespace: this.namespace, clientId: this.#options.id };
     let hasWarned = false;
     for (let failures = 0; number === this.#reportNumber && !this.signal.aborted; failures++) {
       try {

@@ -1,5 +1,5 @@
 export { Cairn } from "./client.js";
-export type { ConfigFollower, ConfigOptions } from "./config.js";
+export { type ConfigFollower, type ConfigOptions, NeedsRestart } from "./config.js";
 export { CairnError } from "./errors.js";
 export type { Check, Instance, InstanceSpec, Port, ReportedState, Selector, State } from "./instance.js";
 export type { PickOptions } from "./picker.js";

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -130,6 +131,7 @@ class SpringConfigApi final : public Api {
     std::optional<uint64_t> stale_ms;  // set if no leader has confirmed the read
     std::vector<spring::FetchedSource> sources;
     size_t bytes = 0;  // of `sources`
+    absl::Duration asked_at;
     HttpResponse answer;
   };
 
@@ -152,6 +154,7 @@ class SpringConfigApi final : public Api {
     };
     spring::ChooseSplit(exists, &call->request);
     call->names = spring::SourcesOf(call->request);
+    call->asked_at = kernel_.loop().Now();
     FetchNext(std::move(call));
   }
 
@@ -175,11 +178,27 @@ class SpringConfigApi final : public Api {
                          if (!config.ok()) return call->reply(JsonError(config.status()));
                          // Do not note a plain file, because an application that watches may fetch its
                          // logback.xml.
-                         if (call->request.file.empty() && !call->is_head) config_.NoteFetch(fetch);
+                         if (call->request.file.empty() && !call->is_head) {
+                           if (config_.AwaitsPlace(fetch, call->asked_at))
+                             return FetchAgainSoon(std::move(call));
+                           config_.NoteFetch(fetch);
+                         }
                          call->bytes += config->size();
                          call->sources.push_back({call->names[call->sources.size()], *std::move(config)});
                          FetchNext(std::move(call));
                        }));
+  }
+
+  // It reads all sources again, so that they show one revision.
+  void FetchAgainSoon(std::unique_ptr<Call> call) {
+    call->sources.clear();
+    call->bytes = 0;
+    std::unique_ptr<Timer>& timer = waiting_[call.get()];
+    timer = kernel_.loop().After(absl::Milliseconds(50), [this, call = std::move(call)]() mutable {
+      std::unique_ptr<Call> due = std::move(call);
+      const auto ends = waiting_.extract(due.get());
+      FetchNext(std::move(due));
+    });
   }
 
   // The second callback owns the call, so that the reply stays on the loop.
@@ -221,6 +240,7 @@ class SpringConfigApi final : public Api {
   // use.
   rpc::RequestWorker worker_;
   spring::SharedEvents events_{worker_};
+  std::map<const Call*, std::unique_ptr<Timer>> waiting_;  // for a place among canaries
   Lifetime lifetime_;
 };
 

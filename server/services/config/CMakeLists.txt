@@ -1,4 +1,4 @@
-# Dynamic configuration: the catalog, validation, watches and rollouts. The folder service/ builds on them.
+# Dynamic configuration: the catalog, validation and watches. The folders rollout/ and service/ build on them.
 add_subdirectory(schema)
 add_subdirectory(secrets)
 
@@ -8,9 +8,9 @@ cairn_library(cairn_config_validation COLD
 
 cairn_library(cairn_config_catalog WARM
   SOURCES catalog.cc check_queue.cc client_counts.cc config_metrics.cc difference.cc fetcher_sum.cc instance_health.cc
-          key_uses.cc names.cc recent_fetches.cc releases.cc report_questions.cc rollout_desk.cc rollout_evidence.cc
-          rollout_faults.cc rollout_fetchers.cc rollout_pilot.cc rollout_plan.cc rollout_reports.cc rollout_selection.cc
-          rollout_verdict.cc sweeper.cc system_reads.cc view.cc warnings.cc watch_steps.cc watches.cc
+          key_uses.cc names.cc recent_fetches.cc releases.cc report_questions.cc rollout_client.cc
+          rollout_selection.cc sweeper.cc system_reads.cc view.cc warnings.cc watch_steps.cc watches.cc
   LINK cairn_names cairn_net cairn_config_files cairn_config_secrets cairn_config_validation cairn_kernel)
 
+add_subdirectory(rollout)
 add_subdirectory(service)

@@ -51,10 +51,19 @@ const internal::ConfigRolloutProgress& ConfigNamespace::RolloutProgress() const 
                                  : leaders->second.progress();
 }
 
-uint64_t ConfigNamespace::ReleaseFor(const ConfigIdentity& client) const {
+bool ConfigNamespace::Selects(const std::string& followed, const ConfigIdentity& client) const {
+  if (selection == nullptr) return false;
   const internal::ConfigRolloutRecord& rollout = head.rollout();
-  return selection != nullptr && selection->Selects(rollout.id(), rollout.step(), client) ? rollout.target()
-                                                                                          : head.current();
+  const uint32_t share = selection->ShareOf(rollout.step(), client);
+  if (share == 0 || share == RolloutSelection::kAll) return share > 0;
+  const bool is_drawn = RolloutSelection::DrawOf(rollout.id(), client) < share;
+  if (!guard.names_canaries()) return is_drawn;
+  const uint64_t group = ConfigGroupHash(followed);
+  if (canary_names.contains(CanaryName(group, client.id))) return true;
+  // Without a service, the leader cannot count Spring's own clients, whose id is their address.
+  return is_drawn &&
+         (UsesHash(group) || (guard.service().empty() && !client.has_run_id && client.address.has_value() &&
+                              client.id == client.address->to_string()));
 }
 
 // --- Chains ---
@@ -103,12 +112,17 @@ ConfigChain ConfigCatalog::ChainFor(const std::string& name, const ConfigIdentit
       continue;
     }
     if (!seen.insert(name_space->name).second) continue;
-    const uint64_t number = here.pinned != 0 ? here.pinned : name_space->ReleaseFor(client);
+    uint64_t number = here.pinned != 0 ? here.pinned : name_space->head.current();
     if (here.pinned == 0) {
-      chain.changed = std::max(chain.changed, Revision(name_space->head.changed_revision()));
-      if (name_space->rolling_out() && number == name_space->head.rollout().target()) {
-        chain.given.push_back({name_space->head.rollout().id(), {here.name, number}});
-        if (first) chain.selected_here = true;
+      chain.changed = std::max(
+          {chain.changed, Revision(name_space->head.changed_revision()), name_space->canaries_revision});
+      if (const internal::ConfigRolloutRecord& rollout = name_space->head.rollout();
+          name_space->rolling_out()) {
+        const bool is_selected = name_space->Selects(name, client);
+        (is_selected ? chain.given : chain.not_given)
+            .push_back({rollout.id(), {here.name, rollout.target()}});
+        if (is_selected) number = rollout.target();
+        if (first) chain.selected_here = is_selected;
       }
     }
     if (number == 0 && !first) continue;
@@ -196,6 +210,11 @@ const ConfigNamespace* ConfigCatalog::Find(std::string_view name) const {
   return found == nullptr || !found->exists() ? nullptr : found;
 }
 
+const ConfigNamespace* ConfigCatalog::FindRollout(std::string_view name, int64_t id) const {
+  const ConfigNamespace* found = FindHead(name);
+  return found != nullptr && found->rolling_out() && found->head.rollout().id() == id ? found : nullptr;
+}
+
 internal::ConfigHead ConfigCatalog::HeadOf(std::string_view name) const {
   const ConfigNamespace* found = FindHead(name);
   return found == nullptr ? internal::ConfigHead() : found->head;
@@ -246,6 +265,14 @@ void ConfigCatalog::PutHead(ConfigNamespace* name_space, std::string_view value,
       std::make_shared<const RolloutSelection>(selection.ok() ? *std::move(selection) : RolloutSelection());
   name_space->guard = plan.guard();
   name_space->bake_s = plan.bake_s();
+  name_space->deadline_s = plan.deadline_s();
+  name_space->repair = plan.repair() && plan.guard().names_canaries();
+  name_space->requires_restart = plan.requires_restart();
+  name_space->has_rules_of_level_13 =
+      plan.bake_s() > 0 && plan.guard().weighs_evidence() && !plan.guard().names_canaries();
+  if (!name_space->has_rules_of_level_13) return;
+  name_space->guard.clear_lost_limit_is_implied();
+  name_space->guard.clear_unhealthy_limit_is_implied();
 }
 
 void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, Revision revision) {
@@ -292,10 +319,20 @@ void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, R
         name_space.totals.erase(parsed.member);
       }
       break;
+    case storage::ConfigKind::kCanaries: {
+      const internal::ConfigCanaries& canaries = name_space.canaries =
+          Parse<internal::ConfigCanaries>(value == nullptr ? "" : *value);
+      name_space.canaries_revision = value == nullptr ? Revision() : revision;
+      name_space.canary_names = {canaries.names().begin(), canaries.names().end()};
+      name_space.hashed_groups = {canaries.hashed_groups().begin(), canaries.hashed_groups().end()};
+      changed_.insert(name_space.name);
+      break;
+    }
     case storage::ConfigKind::kLeftover:
       break;  // above
   }
-  if (!name_space.has_head && name_space.drafts.empty() && name_space.totals.empty()) {
+  if (!name_space.has_head && name_space.drafts.empty() && name_space.totals.empty() &&
+      name_space.canaries.serial() == 0) {
     namespaces_.erase(found);
   }
 }

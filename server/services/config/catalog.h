@@ -15,10 +15,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "proto/internal/config.pb.h"
 #include "server/services/config/fetcher_sum.h"
 #include "server/services/config/releases.h"
-#include "server/services/config/rollout_selection.h"
+#include "server/services/config/rollout_client.h"
 #include "storage/ports/types.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/rollout_sum.h"
@@ -33,7 +34,13 @@ struct ConfigNamespace {
   // Of a rollout that runs; null: there is none.
   std::shared_ptr<const RolloutSelection> selection;
   cairn::v1::RolloutGuard guard;
-  uint32_t bake_s = 0;
+  uint32_t bake_s = 0, deadline_s = 0;
+  bool repair = false, requires_restart = false;
+  // A build of level 13 has begun this rollout with a bake. `guard` then has the limits of level 12.
+  bool has_rules_of_level_13 = false;
+  internal::ConfigCanaries canaries;
+  storage::Revision canaries_revision;
+  absl::flat_hash_set<uint64_t> canary_names, hashed_groups;  // as in `canaries`
 
   struct Draft {
     internal::ConfigDraftRecord record;
@@ -50,8 +57,10 @@ struct ConfigNamespace {
   FetcherSum Fetchers() const;
   // Empty until the leader has noted something.
   const internal::ConfigRolloutProgress& RolloutProgress() const;
-  // Of this namespace, for this client; 0: there is none.
-  uint64_t ReleaseFor(const ConfigIdentity& client) const;
+  bool HasNamedStep() const { return canaries.steps() > head.rollout().step(); }
+  bool UsesHash(uint64_t group) const { return canaries.hashes_all() || hashed_groups.contains(group); }
+  // True if the rollout selects this client of `followed`, which is this namespace or a child.
+  bool Selects(const std::string& followed, const ConfigIdentity& client) const;
 };
 
 // The releases that make up a configuration: the namespace's own, then its ancestors', nearest first.
@@ -64,6 +73,7 @@ struct ConfigChain {
     ReleaseName target;
   };
   std::vector<Given> given;
+  std::vector<Given> not_given;  // These rollouts could reach the client, but do not select it.
   bool selected_here = false;  // by the rollout of the namespace itself
 
   // "tenant/environment/application@number,…".
@@ -87,6 +97,8 @@ class ConfigCatalog {
   storage::Revision revision() const { return revision_; }
   // nullptr: there is none (any more). Valid until the next call of Apply.
   const ConfigNamespace* Find(std::string_view name) const;
+  // Returns null unless that rollout runs.
+  const ConfigNamespace* FindRollout(std::string_view name, int64_t id) const;
   // Also of a namespace that is deleted, whose numbers go on; empty: it never was.
   internal::ConfigHead HeadOf(std::string_view name) const;
   // Also those that do not exist (any more).

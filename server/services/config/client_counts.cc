@@ -78,18 +78,21 @@ void ClientCounter::Add(const CountedClient& client) {
       counts_.set_in_rollout(counts_.in_rollout() + 1);
     } else if (client.is_pending || number == name_space_.head.current()) {
       counts_.set_lagging(counts_.lagging() + 1);
+    } else {
+      return;  // It belongs to a child that has pinned another release.
     }
-    // The remaining clients belong to a child that has pinned another release.
   } else if (Rejects(client, current_)) {
     counts_.set_rejecting(counts_.rejecting() + 1);
     AddReason(client.name_space, client.id, client.reason);
   } else if (client.applied != nullptr && (client.applied == client.has || client.applied->Has(current_))) {
     counts_.set_running(counts_.running() + 1);
+    if (client.needs_restart) counts_.set_needing_restart(counts_.needing_restart() + 1);
   } else if (client.has_reported) {
     counts_.set_lagging(counts_.lagging() + 1);
   } else {
     counts_.set_silent(counts_.silent() + 1);
   }
+  if (client.is_unhealthy) counts_.set_unhealthy(counts_.unhealthy() + 1);
 }
 
 void ClientCounter::Add(const DepartedClients::Client& client) {
@@ -126,6 +129,8 @@ void AddClientCounts(const v1::ConfigClientCounts& part, v1::ConfigClientCounts*
   sum->set_silent(sum->silent() + part.silent());
   sum->set_in_rollout(sum->in_rollout() + part.in_rollout());
   sum->set_left_after_rejecting(sum->left_after_rejecting() + part.left_after_rejecting());
+  if (part.has_needing_restart()) sum->set_needing_restart(sum->needing_restart() + part.needing_restart());
+  if (part.has_unhealthy()) sum->set_unhealthy(sum->unhealthy() + part.unhealthy());
   auto& rejections = *sum->mutable_rejections();
   for (const v1::ConfigRejection& rejection : part.rejections()) {
     const auto same = std::find_if(rejections.begin(), rejections.end(), [&rejection](const auto& known) {

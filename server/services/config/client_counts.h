@@ -30,6 +30,8 @@ struct CountedClient {
   const std::string& reason;
   bool has_reported;  // on any configuration
   bool is_pending;    // The member may have more to send.
+  bool needs_restart = false;
+  bool is_unhealthy = false;
 };
 
 // The clients that rejected a configuration and then left. A service that cannot start leaves no other trace.

@@ -18,6 +18,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "proto/cairn/v1/config.pb.h"
 #include "server/access/caller.h"
 #include "server/core/kernel/table_watch.h"
@@ -71,6 +72,8 @@ class Config {
                           Done<std::string> done) = 0;
   // Call it from the callback of the read, so that it notes the release that the client has got.
   virtual void NoteFetch(const ConfigFetch& fetch) = 0;
+  // True while a starting fetcher should wait for a place among a rollout's canaries. Ask again shortly.
+  virtual bool AwaitsPlace(const ConfigFetch& /*fetch*/, absl::Duration /*started_at*/) { return false; }
   // Watch cannot wait for a right that was just given at another member, so an API calls this first.
   virtual void AuthorizeWatch(const Caller& caller, const v1::WatchConfigRequest& request, Checked done) = 0;
   // The sink gets each cairn.v1.WatchConfigResponse, and outlives the watch. For one that is slow, releases

@@ -30,7 +30,11 @@ void FetcherSum::Add(const internal::ConfigTotals& totals) {
       ConfigFetcher& known = by_hash_.try_emplace(fetcher.hash(), fetcher).first->second;
       const bool is_person = known.is_person() && fetcher.is_person();
       const ConfigFetcher::State state = std::max(known.state(), fetcher.state());
+      // Only the first entry of the highest state counts the address.
+      const ConfigFetcher counted = fetcher.state() > known.state() ? fetcher : known;
       known.MergeFrom(fetcher);
+      known.clear_counts();
+      if (counted.has_counts()) *known.mutable_counts() = counted.counts();
       known.set_is_person(is_person);
       known.set_state(state);
     }
@@ -44,6 +48,7 @@ void FetcherSum::Remember(internal::ConfigRolloutProgress* progress) const {
     if (static_cast<size_t>(progress->fetchers_size()) == config_limits::kGoneNamed) return;
     ConfigFetcher& kept = *progress->add_fetchers() = each;
     kept.set_state(ConfigFetcher::FORGOTTEN);
+    kept.clear_counts();
   }
 }
 
@@ -60,6 +65,15 @@ bool FetcherSum::HasCanaries() const {
 
 bool FetcherSum::HasInstance() const {
   return std::ranges::any_of(by_hash_, [](const auto& entry) { return entry.second.has_instance(); });
+}
+
+bool FetcherSum::HasApplications() const {
+  return std::ranges::any_of(by_hash_, [](const auto& entry) { return !entry.second.is_person(); });
+}
+
+uint32_t FetcherSum::Awaited() const {
+  return static_cast<uint32_t>(
+      std::ranges::count_if(by_hash_, [](const auto& entry) { return IsAwaited(entry.second); }));
 }
 
 v1::RolloutFetchers FetcherSum::Shown() const {
@@ -96,22 +110,22 @@ std::string FetcherSum::Warning(const v1::RolloutGuard& guard) const {
                          guard.service(), " at their address"));
 }
 
-std::string FetcherSum::MissingEvidence(uint32_t well) const {
-  uint32_t unseen = 0, people = 0, awaited = 0;
+std::string FetcherSum::MissingEvidence(uint32_t canaries) const {
+  uint32_t unseen = 0, people = 0;
+  const uint32_t awaited = Awaited();
   for (const auto& [hash, each] : by_hash_) {
     if (IsUnseen(each)) ++(each.is_person() && !each.has_instance() ? people : unseen);
-    awaited += IsAwaited(each);
   }
-  // A look with curl must not hold a step. Scripts use curl too, so it counts unless the well ones outnumber
+  // A look with curl must not hold a step. Scripts use curl too, so it counts unless the canaries outnumber
   // it.
-  if (people >= well) unseen += people;
-  if (unseen * 10 > well + unseen) {
+  if (people >= canaries) unseen += people;
+  if (unseen * 10 > canaries + unseen) {
     return absl::StrCat(
-        "the guard cannot see how ", unseen, " of ", well + unseen,
+        "the guard cannot see how ", unseen, " of ", canaries + unseen,
         " clients fare, because they only fetch through Spring's API: check them, and then promote or abort");
   }
-  if (awaited * 10 > well + awaited)
-    return absl::StrCat(awaited, " of ", well + awaited,
+  if (awaited * 10 > canaries + awaited)
+    return absl::StrCat(awaited, " of ", canaries + awaited,
                         " selected clients have not fetched the release yet: refresh or restart them");
   return "";
 }

@@ -22,11 +22,14 @@ class FetcherSum {
   // True if an application has the target, or a running one would get it.
   bool HasCanaries() const;
   bool HasInstance() const;
+  bool HasApplications() const;
+  uint32_t Awaited() const;  // They are selected, and have not fetched the target yet.
+  const std::map<uint64_t, internal::ConfigFetcher>& by_hash() const { return by_hash_; }
   v1::RolloutFetchers Shown() const;
   // For the start of a rollout. Call it only if there are fetchers.
   std::string Warning(const v1::RolloutGuard& guard) const;
-  // Returns why the well clients do not speak for the fetchers, or "".
-  std::string MissingEvidence(uint32_t well) const;
+  // Returns why the other canaries do not speak for the fetchers, or "".
+  std::string MissingEvidence(uint32_t canaries) const;
   // Notes who runs the target, because a member forgets that in a restart, and a fetcher does not come back.
   void Remember(internal::ConfigRolloutProgress* progress) const;
 

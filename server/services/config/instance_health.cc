@@ -26,7 +26,8 @@ InstanceHealth HealthOf(const v1::Instance& instance) {
           is_by_hand,
           recheck,
           instance.expired(),
-          instance.generation()};
+          instance.generation(),
+          state == v1::INSTANCE_STATE_WARNING};
 }
 
 }  // namespace cairn::server

@@ -28,6 +28,7 @@ struct InstanceHealth {
   absl::Duration recheck = {};  // The registry needs up to this time to show a recovery.
   bool is_silent = false;       // Its heartbeats have stopped.
   int64_t generation = 0;
+  bool warns = false;  // It still counts as healthy.
 };
 InstanceHealth HealthOf(const v1::Instance& instance);
 

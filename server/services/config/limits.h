@@ -36,10 +36,9 @@ inline constexpr int kZones = 64;
 inline constexpr uint32_t kMaxGuardWindowS = 86'400;
 // Clients of one member that rejected a rollout's target and may have gone since.
 inline constexpr size_t kRejectionsRemembered = 1'000;
-// … that applied it.
-inline constexpr size_t kAppliedRemembered = 100'000;
-// … that were sent it and left without a report; and how many of them the others are told.
-inline constexpr size_t kGoneRemembered = 100'000;
+// The runs that a member remembers for one rollout, with those that have ended. It exceeds kWatches.
+inline constexpr size_t kRunsRemembered = 300'000;
+// A member names this many clients in each list of its totals.
 inline constexpr size_t kGoneNamed = 1'000;
 // From then on they count: who only changed members is back by then.
 inline constexpr absl::Duration kTakenForGone = absl::Seconds(5);
@@ -53,10 +52,15 @@ inline constexpr absl::Duration kTakenForLost = absl::Seconds(15);
 inline constexpr size_t kClosedRemembered = 20'000;
 // For this much of a step that the clock has begun, a promotion must name the step.
 inline constexpr uint64_t kFreshStepMs = 5'000;
+inline constexpr uint32_t kMaxDeadlineS = 30 * 86'400;
+// From this many clients on, the hash selects a namespace's share well enough.
+inline constexpr size_t kHashFrom = 100;
+inline constexpr size_t kCanariesShown = 20;
+// A starting client waits at most this long for a place among the canaries. It then gets the base.
+inline constexpr absl::Duration kWaitForPlace = absl::Seconds(2);
 
 // --- Clients that only fetch ---
 inline constexpr size_t kFetchesRemembered = 50'000;  // pairs of a namespace and an address
-inline constexpr size_t kFetchersFollowed = 10'000;   // addresses with the target of one rollout
 inline constexpr absl::Duration kFetchCountsFor = absl::Hours(24);
 
 // --- Counts of clients ---

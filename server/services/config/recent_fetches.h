@@ -9,6 +9,7 @@
 #include <list>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "server/services/config/rollout_selection.h"
@@ -23,6 +24,7 @@ class RecentFetches {
     uint64_t release = 0;
     absl::Duration at;
     bool is_person = false;
+    std::vector<int64_t> rollouts = {};  // whose targets it has got
   };
   using ByAddress = std::map<std::string, std::list<Fetch>::iterator>;
 

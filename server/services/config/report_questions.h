@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/services/config/rollout_reports.h"
+#include "server/services/config/rollout_client.h"
 
 namespace cairn::server {
 

@@ -12,8 +12,6 @@ namespace cairn::server {
 
 namespace {
 
-constexpr uint32_t kAll = 10'000;
-
 absl::Status InvalidPlan(const std::string& text) { return absl::InvalidArgumentError(text); }
 
 }  // namespace
@@ -24,6 +22,7 @@ ConfigIdentity ConfigIdentity::Of(const cairn::v1::ConfigClientIdentity& client,
   identity.id = client.id();
   identity.labels.insert(client.labels().begin(), client.labels().end());
   identity.zone = client.zone();
+  identity.has_run_id = !client.run_id().empty();
   boost::system::error_code failed;
   const auto address = boost::asio::ip::make_address(std::string(HostOfPeer(peer_address)), failed);
   if (!failed) identity.address = address;
@@ -43,16 +42,19 @@ bool RolloutSelection::Selector::Matches(uint32_t share, const ConfigIdentity& c
                      [&](const Cidr& network) { return network.Contains(*client.address); });
 }
 
-bool RolloutSelection::Selects(int64_t rollout, uint32_t step, const ConfigIdentity& client) const {
-  if (client.id.empty()) return false;
-  const auto share = static_cast<uint32_t>(
+uint32_t RolloutSelection::DrawOf(int64_t rollout, const ConfigIdentity& client) {
+  return static_cast<uint32_t>(
       XXH3_64bits_withSeed(client.id.data(), client.id.size(), static_cast<uint64_t>(rollout)) % kAll);
-  for (size_t i = 0; i <= step && i < steps_.size(); ++i) {
+}
+
+uint32_t RolloutSelection::ShareOf(uint32_t step, const ConfigIdentity& client) const {
+  uint32_t share = 0;
+  for (size_t i = 0; i <= step && i < steps_.size() && !client.id.empty(); ++i) {
     for (const Selector& selector : steps_[i]) {
-      if (selector.Matches(share, client)) return true;
+      if (selector.Matches(share, client)) share = selector.of_ten_thousand;
     }
   }
-  return false;
+  return share;
 }
 
 bool RolloutSelection::IsCandidate(uint32_t step, const ConfigIdentity& client) const {
@@ -90,6 +92,8 @@ absl::StatusOr<RolloutSelection> RolloutSelection::Of(const cairn::v1::RolloutPl
               absl::StrCat(name, " selects ", given.percent(), " percent of the clients: give 0 to 100"));
         }
         selector.of_ten_thousand = static_cast<uint32_t>(std::lround(given.percent() * (kAll / 100)));
+        selection.first_with_percentage_ =
+            std::min(selection.first_with_percentage_, static_cast<uint32_t>(i));
       }
       for (const std::string& cidr : given.cidrs()) {
         const absl::StatusOr<Cidr> network = ParseCidr(cidr);

@@ -26,26 +26,37 @@ struct ConfigWatches::Client : Watcher {
 
   CountedClient Counted() const {
     const bool is_pending = has == nullptr || due || behind || step != nullptr;
-    return {name_space, identity.id, has.get(), applied.get(), state, reason, has_reported, is_pending};
+    return {name_space, identity.id,  has.get(),  applied.get(), state,
+            reason,     has_reported, is_pending, needs_restart, is_unhealthy};
   }
 
-  RolloutClient InRolloutOf(const std::string& rolling_out, absl::Duration now) const {
-    return {.client = client,
+  RolloutClient Described(bool is_selected, const ConfigView* view, const ReleaseName& target) const {
+    return {.name_space = name_space,
+            .identity = identity,
+            .instance_id = identity.id,
+            .key = key,
+            .user = counts_by_user ? std::optional(caller.user()) : std::nullopt,
+            .client = client,
             .run = run,
-            .group = ConfigGroupHash(name_space),
-            .watching_for = now - opened_at,
-            .id = identity.id,
-            .may_be_named = name_space == rolling_out};
+            .opened_at = since,
+            .is_start = IsStart(),
+            .is_selected = is_selected,
+            .has_target = is_selected && view != nullptr && view->Has(target),
+            .version = view == nullptr ? std::string_view() : view->version(),
+            .reason = reason,
+            .state = state,
+            .has_reported = has_reported,
+            .needs_restart = needs_restart,
+            .is_unhealthy = is_unhealthy};
   }
+
+  bool IsStart() const { return after == Revision(0) && (identity.has_run_id || after_version.empty()); }
 
   Caller caller = Caller::Anonymous();
   SecretMode secret_mode = SecretMode::kValues;
   std::string key;      // ConfigClientKey
   uint64_t client = 0;  // ConfigClientHash
   uint64_t run = 0;     // ConfigRunHash
-  absl::Duration opened_at;
-  bool has_run_id = false;
-  bool has_had_target = false;  // of any rollout
   bool counts_by_user = false;
   std::string name_space;
   ConfigIdentity identity;
@@ -57,7 +68,9 @@ struct ConfigWatches::Client : Watcher {
   Withheld withheld;                 // in `has`
   bool withheld_is_unknown = false;  // as in ClientView
   // By rollouts, in what it is to have: as of the last look, which is outdated while it is due or behind.
-  std::vector<ConfigChain::Given> given;
+  std::vector<ConfigChain::Given> given, not_given;
+  bool was_answered = false;
+  std::unique_ptr<Timer> place_timer;  // while its first answer waits for a place among canaries
   bool selected = false;  // by the namespace's own rollout
 
   ConfigWatchStepPtr step;  // under way
@@ -70,6 +83,8 @@ struct ConfigWatches::Client : Watcher {
   size_t reason_hash = 0;  // of the text before it was sealed
   ConfigViewPtr applied;   // the last one that it has reported as applied; may be null
   bool has_reported = false;
+  bool needs_restart = false;
+  bool is_unhealthy = false;  // It outlasts a change of the view, until the next report.
   // Of all views that it has been sent. A client that rejects a release still runs an earlier one.
   std::vector<std::string> secret_sources;
 };
@@ -79,8 +94,8 @@ struct ConfigWatches::Namespace : Group {
 };
 
 ConfigWatches::ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& views, const Secrets& secrets,
-                             HeaderFor header, FindInstanceHealth find_instance,
-                             VisitInstances visit_instances, std::function<int64_t()> wall_clock_ms)
+                             HeaderFor header, RolloutObserver& rollouts, ClaimsPlace claims_place,
+                             std::function<int64_t()> wall_clock_ms)
     : TableWatches(std::move(ports),
                    {config_limits::kProgressInterval, config_limits::kWatchAheadTimeLimit, absl::Seconds(1)}),
       catalog_(catalog),
@@ -88,10 +103,8 @@ ConfigWatches::ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& v
       secrets_(secrets),
       header_(std::move(header)),
       wall_clock_ms_(std::move(wall_clock_ms)),
-      reports_(catalog),
-      faults_(find_instance),
-      evidence_(catalog, faults_, std::move(find_instance)),
-      fetchers_(catalog, faults_, evidence_, std::move(visit_instances)),
+      rollouts_(rollouts),
+      claims_place_(std::move(claims_place)),
       steps_(catalog, secrets, [this](Revision revision) { return header_(revision, TellAgeMs()); }) {}
 
 ConfigWatches::~ConfigWatches() { EndAll(TableFeed::Stopping()); }
@@ -117,8 +130,6 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
       ConfigClientKey(watcher->name_space, watcher->identity.id, counts_by_user ? caller.user() : "");
   watcher->client = ConfigClientHash(watcher->key);
   watcher->run = ConfigRunHash(watcher->client, request.client().run_id());
-  watcher->has_run_id = !request.client().run_id().empty();
-  watcher->opened_at = ports_.loop.Now();
   watcher->sink = sink;
   watcher->holding = std::move(place.holding);
   watcher->client_name = request.client_name();
@@ -140,11 +151,12 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
 
 void ConfigWatches::OnRemoved(Watcher& removed, bool client_left) {
   auto& watcher = static_cast<Client&>(removed);
-  const bool silent = watcher.state == cairn::v1::CONFIG_CLIENT_STATE_UNSPECIFIED;
-  if (client_left && ready() && silent && watcher.has != nullptr) {
-    reports_.Leave(watcher.key, *watcher.has, watcher.given, ports_.loop.Now());
+  watcher.place_timer.reset();
+  if (client_left && ready() && watcher.has != nullptr && !watcher.identity.id.empty()) {
+    for (const auto* rollouts : {&watcher.given, &watcher.not_given})
+      ForEachRollout(watcher, *rollouts, watcher.has.get(),
+                     std::bind_front(&RolloutObserver::OnLeave, &rollouts_));
   }
-  if (client_left && ready() && watcher.has != nullptr) NoteDeparture(watcher);
   if (client_left && watcher.state == cairn::v1::CONFIG_CLIENT_STATE_REJECTED)
     departed_.Add(watcher.key, watcher.Counted(), ports_.loop.Now());
   const auto [first, last] = by_client_.equal_range(ConfigClientKey(watcher.name_space, watcher.identity.id));
@@ -155,36 +167,31 @@ void ConfigWatches::OnRemoved(Watcher& removed, bool client_left) {
   groups_.erase(watcher.name_space);
 }
 
-// The next look of the rollout could be too late, because the instance may have failed by then.
-void ConfigWatches::NoteHealth(Client& watcher, const ConfigView* before) {
-  for (const ConfigChain::Given& given : watcher.given) {
-    const ConfigNamespace* rolling_out = catalog_.Find(given.target.name_space);
-    if (rolling_out == nullptr || !rolling_out->rolling_out() || !watcher.has->Has(given.target)) continue;
-    watcher.has_had_target = true;
-    const absl::Duration now = ports_.loop.Now();
-    const RolloutClient client = watcher.InRolloutOf(rolling_out->name, now);
-    faults_.NoteHealth(*rolling_out, client);
-    evidence_.NoteTarget(*rolling_out, client, before != nullptr && !before->Has(given.target), now);
+void ConfigWatches::ForEachRollout(
+    const Client& watcher, const std::vector<ConfigChain::Given>& rollouts, const ConfigView* view,
+    absl::FunctionRef<void(const ConfigNamespace&, RolloutClient)> visit) const {
+  for (const ConfigChain::Given& each : rollouts) {
+    if (const ConfigNamespace* rollout = catalog_.FindRollout(each.target.name_space, each.rollout))
+      visit(*rollout, watcher.Described(/*is_selected=*/&rollouts == &watcher.given, view, each.target));
   }
 }
 
-void ConfigWatches::NoteDeparture(const Client& watcher) {
-  const absl::Duration now = ports_.loop.Now();
-  // A resumed watch does not show how old its run is.
-  if (watcher.has_run_id && !watcher.identity.id.empty() && !watcher.has_had_target &&
-      watcher.after == Revision(0))
-    evidence_.NoteEnd(watcher.name_space, watcher.InRolloutOf("", now), now);
-  for (const ConfigChain::Given& given : watcher.given) {
-    if (!watcher.has->Has(given.target)) continue;
-    // A rejection counts by itself. A watch without a run id and without reports may be a person's.
-    const bool can_be_lost = !Rejects(watcher, given.rollout) && (watcher.has_run_id || watcher.has_reported);
-    faults_.Leave(given.rollout, watcher.InRolloutOf(given.target.name_space, now), can_be_lost);
+// A change of the canaries schedules the watch again. A watch without a run id may be a person's, and takes
+// no place.
+bool ConfigWatches::AwaitsPlace(Client& watcher) {
+  bool waits = false;
+  if (!watcher.was_answered && watcher.IsStart() && watcher.identity.has_run_id) {
+    ForEachRollout(
+        watcher, watcher.not_given, nullptr, [&](const ConfigNamespace& rollout, const RolloutClient&) {
+          waits = claims_place_(rollout, watcher.name_space, watcher.identity, watcher.since) || waits;
+        });
   }
-}
-
-bool ConfigWatches::Rejects(const Client& watcher, int64_t rollout) const {
-  return watcher.state == cairn::v1::CONFIG_CLIENT_STATE_REJECTED &&
-         !reports_.HasApplied(rollout, watcher.client);
+  watcher.was_answered = !waits;
+  watcher.place_timer =
+      !waits ? nullptr
+             : ports_.loop.After(watcher.since + config_limits::kWaitForPlace - ports_.loop.Now(),
+                                 [this, &watcher] { Schedule(watcher); });
+  return waits;
 }
 
 // --- What changes ---
@@ -207,10 +214,6 @@ void ConfigWatches::Refresh(const std::string& name) {
 
 void ConfigWatches::OnChanged(const std::set<std::string>& changed) {
   if (!ready()) return;
-  reports_.ForgetEnded();
-  evidence_.ForgetEnded();
-  fetchers_.ForgetEnded();
-  if (!changed.empty()) faults_.ForgetEnded(catalog_);
   std::set<std::string> names;
   for (const std::string& name : changed) {
     const auto affected = affected_.find(name);
@@ -222,10 +225,6 @@ void ConfigWatches::OnChanged(const std::set<std::string>& changed) {
 
 void ConfigWatches::OnRead() {
   SetReady(true);
-  reports_.ForgetEnded();
-  evidence_.ForgetEnded();
-  fetchers_.ForgetEnded();
-  faults_.ForgetEnded(catalog_);
   for (const auto& [name, group] : groups_) Refresh(name);
   PlaceWaiting();
 }
@@ -286,7 +285,10 @@ bool ConfigWatches::Deliver(Watcher& served) {
     const ConfigWatchStepPtr step = watcher.step;
     const auto& part = step->parts[watcher.next_part++];
     if (watcher.next_part == step->parts.size()) {
-      const ConfigViewPtr before = std::exchange(watcher.has, std::move(watcher.to.view));
+      // The rollout's next look could be too late, because the client may have failed by then.
+      ForEachRollout(watcher, watcher.given, watcher.has.get(),
+                     std::bind_front(&RolloutObserver::OnTarget, &rollouts_));
+      watcher.has = std::move(watcher.to.view);
       watcher.withheld = std::move(watcher.to.withheld);
       watcher.withheld_is_unknown = false;
       watcher.revision = step->revision;
@@ -294,11 +296,12 @@ bool ConfigWatches::Deliver(Watcher& served) {
       watcher.next_part = 0;
       watcher.state = cairn::v1::CONFIG_CLIENT_STATE_UNSPECIFIED;
       watcher.reason.clear();
-      NoteHealth(watcher, before.get());
+      watcher.needs_restart = false;
     }
     Send(watcher, part);
   }
-  if (!watcher.ended && !watcher.behind && watcher.progress_due && watcher.has != nullptr) {
+  if (!watcher.ended && !watcher.behind && watcher.progress_due && watcher.has != nullptr &&
+      watcher.was_answered) {
     watcher.revision = catalog_.revision();
     Send(watcher, steps_.Progress());
     watcher.sent = false;  // An idle watch gets progress in every interval.
@@ -319,6 +322,8 @@ bool ConfigWatches::BeginStep(Client& watcher) {
   ConfigChain chain = catalog_.ChainFor(watcher.name_space, watcher.identity);
   watcher.selected = chain.selected_here;
   watcher.given = std::move(chain.given);
+  watcher.not_given = std::move(chain.not_given);
+  if (AwaitsPlace(watcher)) return false;
   const std::string version = chain.Version();
   const bool has_version = watcher.has != nullptr && watcher.has->version() == version;
   if (has_version && watcher.has->secret_sources().empty()) return false;
@@ -352,14 +357,15 @@ bool ConfigWatches::BeginStep(Client& watcher) {
 // A service that may not read a new secret cannot run the release, so it counts as a rejection.
 void ConfigWatches::Refuse(Client& watcher, const ConfigView& to, const absl::Status& why) {
   if (!watcher.identity.id.empty()) {
-    cairn::v1::ReportConfigRequest rejection;
-    rejection.set_version(to.version());
-    rejection.set_rejected(true);
-    rejection.set_reason("the client lacks the right config reveal for a secret");
-    reports_.Take(watcher.key, rejection, to, watcher.given);
+    const std::string reason = "the client lacks the right config reveal for a secret";
+    ForEachRollout(watcher, watcher.given, &to, [&](const ConfigNamespace& rollout, RolloutClient client) {
+      client.state = cairn::v1::CONFIG_CLIENT_STATE_REJECTED;
+      client.reason = reason;
+      rollouts_.OnReport(rollout, client);
+    });
     departed_.Add(watcher.key,
                   {watcher.name_space, watcher.identity.id, &to, watcher.applied.get(),
-                   cairn::v1::CONFIG_CLIENT_STATE_REJECTED, rejection.reason(), true, false},
+                   cairn::v1::CONFIG_CLIENT_STATE_REJECTED, reason, true, false},
                   ports_.loop.Now());
   }
   End(watcher, why);
@@ -372,7 +378,7 @@ bool ConfigWatches::Close(const ClientReport& report) {
   const std::string key =
       ConfigClientKey(request.namespace_(), request.client_id(), report.user.value_or(""));
   const uint64_t run = ConfigRunHash(ConfigClientHash(key), request.run_id());
-  faults_.Close(run);
+  rollouts_.OnClose(run);
   const auto [first, last] =
       by_client_.equal_range(ConfigClientKey(request.namespace_(), request.client_id()));
   return std::any_of(first, last, [run](const auto& entry) { return entry.second->run == run; });
@@ -384,7 +390,7 @@ bool ConfigWatches::Report(const ClientReport& report) {
   const auto [first, last] =
       by_client_.equal_range(ConfigClientKey(request.namespace_(), request.client_id()));
   if (!request.rejected()) TakeBack(report);
-  bool counted = false, is_news = false;
+  bool counted = false, is_news = false, is_new_rejection = false;
   for (auto client = first; client != last; ++client) {
     Client& watcher = *client->second;
     if (!watcher.Accepts(report)) continue;
@@ -396,23 +402,31 @@ bool ConfigWatches::Report(const ClientReport& report) {
         request.rejected() ? cairn::v1::CONFIG_CLIENT_STATE_REJECTED : cairn::v1::CONFIG_CLIENT_STATE_APPLIED;
     // Ignore a repeated report, because HTTP clients answer pings with it.
     const size_t reason_hash = std::hash<std::string>()(request.reason());
-    if (watcher.state == state && watcher.reason_hash == reason_hash) continue;
+    const bool needs_restart = request.needs_restart() && !request.rejected();
+    if (watcher.state == state && watcher.reason_hash == reason_hash &&
+        watcher.needs_restart == needs_restart && watcher.is_unhealthy == request.unhealthy())
+      continue;
+    is_new_rejection = is_new_rejection ||
+                       (request.rejected() && (watcher.state != state || watcher.reason_hash != reason_hash));
     is_news = true;
+    watcher.needs_restart = needs_restart;
+    watcher.is_unhealthy = request.unhealthy();
     watcher.state = state;
     watcher.reason_hash = reason_hash;
-    cairn::v1::ReportConfigRequest shown = request;
-    shown.set_reason(request.rejected()
-                         ? SealReason(secrets_, watcher.caller, watcher.SecretSources(), request.reason())
-                         : "");
-    watcher.reason = shown.reason();
+    const bool has_reason = request.rejected() || request.unhealthy() || needs_restart;
+    watcher.reason =
+        has_reason ? SealReason(secrets_, watcher.caller, watcher.SecretSources(), request.reason()) : "";
     watcher.has_reported = true;
     if (!request.rejected()) watcher.applied = watcher.has;
     departed_.Remove(watcher.key);
-    reports_.Take(watcher.key, shown, *watcher.has, watcher.given);
+    ForEachRollout(watcher, watcher.given, watcher.has.get(),
+                   [this](const ConfigNamespace& rollout, const RolloutClient& reporter) {
+                     if (reporter.has_target) rollouts_.OnReport(rollout, reporter);
+                   });
   }
   if (!is_news) return counted;
   ++counted_.reports;
-  if (request.rejected()) ++counted_.rejections;
+  if (is_new_rejection) ++counted_.rejections;
   return true;
 }
 
@@ -423,121 +437,43 @@ void ConfigWatches::TakeBack(const ClientReport& applied) {
   const std::string key =
       ConfigClientKey(request.namespace_(), request.client_id(), applied.user.value_or(""));
   if (std::none_of(first, last, [&key](const auto& entry) { return entry.second->key == key; }))
-    reports_.TakeBack(key, request.version());
+    rollouts_.OnElsewhere(ConfigClientHash(key), request.version());
 }
 
-std::vector<ClientReport> ConfigWatches::BackFrom(const ConfigNamespace& name_space,
-                                                  const internal::ConfigTotals& totals, size_t limit) const {
-  std::vector<ClientReport> found;
-  const std::set<uint64_t> rejected(totals.rejected_by().begin(), totals.rejected_by().end());
-  std::set<uint64_t> left(totals.gone_by().begin(), totals.gone_by().end());
-  left.insert(totals.leaving().begin(), totals.leaving().end());
-  const ReleaseName target{name_space.name, name_space.head.rollout().target()};
-  const auto groups = affected_.find(name_space.name);
-  if (groups == affected_.end() || (rejected.empty() && left.empty())) return found;
+std::vector<RolloutClient> ConfigWatches::ClientsOf(const ConfigNamespace& rollout) const {
+  std::vector<RolloutClient> clients;
+  const auto groups = affected_.find(rollout.name);
+  if (groups == affected_.end()) return clients;
+  const int64_t id = rollout.head.rollout().id();
+  const ReleaseName target{rollout.name, rollout.head.rollout().target()};
+  const auto lists = [id](const auto& rollouts) {
+    return std::ranges::count(rollouts, id, &ConfigChain::Given::rollout) > 0;
+  };
   for (const std::string& name : groups->second) {
+    const bool is_reached =
+        lists(catalog_.ChainFor(name, {}).not_given);  // A child may have pinned a release.
     for (const auto& [number, one] : groups_.at(name)->watchers) {
       const auto& watcher = static_cast<const Client&>(*one);
-      const bool applied =
-          watcher.state == cairn::v1::CONFIG_CLIENT_STATE_APPLIED && watcher.has->Has(target);
-      if (!left.contains(watcher.client) && !(applied && rejected.contains(watcher.client))) continue;
-      if (found.size() >= limit) return found;
-      ClientReport& back = found.emplace_back();
-      if (watcher.counts_by_user) back.user = std::string(watcher.caller.user());
-      back.request.set_namespace_(name);
-      back.request.set_client_id(watcher.identity.id);
-      if (applied) back.request.set_version(watcher.has->version());
+      const bool is_current = !watcher.waiting && !watcher.due && !watcher.behind;
+      if (watcher.identity.id.empty() ||
+          !(is_current ? lists(watcher.given) || lists(watcher.not_given) : is_reached))
+        continue;
+      const bool is_selected = is_current ? lists(watcher.given) : rollout.Selects(name, watcher.identity);
+      RolloutClient& client = clients.emplace_back(watcher.Described(is_selected, watcher.has.get(), target));
+      client.is_silent = client.has_target && !watcher.sink->CheckPeer();
     }
   }
-  return found;
+  return clients;
 }
 
-// Whether it is to have the target of that rollout, also by way of a parent.
-bool ConfigWatches::IsSelected(const Client& watcher, const ConfigNamespace& rolling_out) const {
-  const internal::ConfigRolloutRecord& rollout = rolling_out.head.rollout();
-  const auto in = [&](const std::vector<ConfigChain::Given>& given) {
-    return std::any_of(given.begin(), given.end(),
-                       [&](const auto& each) { return each.rollout == rollout.id(); });
-  };
-  if (!watcher.waiting && !watcher.due && !watcher.behind) return in(watcher.given);
-  // Of very many, all may be pending just now: chains are put together only where it matters.
-  if (rolling_out.selection == nullptr ||
-      !rolling_out.selection->Selects(rollout.id(), rollout.step(), watcher.identity)) {
-    return false;
-  }
-  return watcher.name_space == rolling_out.name ||
-         in(catalog_.ChainFor(watcher.name_space, watcher.identity).given);
-}
-
-void ConfigWatches::Count(const ConfigNamespace& name_space, internal::ConfigTotals* totals) const {
-  const int64_t rollout = name_space.head.rollout().id();
-  const ReleaseName target{name_space.name, name_space.head.rollout().target()};
-  RolloutCount count(reports_, name_space);
-  const auto groups = affected_.find(name_space.name);
-  if (groups != affected_.end()) {
-    for (const std::string& name : groups->second) {
-      // A client that watches twice, from two processes with one id by mistake, is one client.
-      std::set<std::string_view> seen;
-      for (const auto& [number, one] : groups_.at(name)->watchers) {
-        const auto& watcher = static_cast<const Client&>(*one);
-        count.NoteHere(watcher.client);
-        if (!IsSelected(watcher, name_space) || !seen.insert(watcher.key).second) continue;
-        cairn::v1::ConfigClientState says = cairn::v1::CONFIG_CLIENT_STATE_UNSPECIFIED;
-        if (watcher.has != nullptr && watcher.has->Has(target)) {
-          says = reports_.HasApplied(rollout, watcher.client) ? cairn::v1::CONFIG_CLIENT_STATE_APPLIED
-                                                              : watcher.state;
-        }
-        count.Add(watcher.key, says, watcher.reason);
-      }
-    }
-  }
-  count.FillIn(ports_.loop.Now(), totals);
-}
-
-void ConfigWatches::ForEachClient(const std::string& name_space,
-                                  absl::FunctionRef<void(const Client&)> visit) const {
+bool ConfigWatches::HasClient(const std::string& name_space,
+                              absl::FunctionRef<bool(const std::string& id)> matches) const {
   const auto groups = affected_.find(name_space);
-  if (groups == affected_.end()) return;
-  for (const std::string& name : groups->second) {
-    for (const auto& [number, one] : groups_.at(name)->watchers) visit(static_cast<const Client&>(*one));
-  }
-}
-
-void ConfigWatches::CountFaults(const ConfigNamespace& name_space, bool with_fetchers,
-                                internal::ConfigTotals* totals) {
-  const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
-  const ReleaseName target{name_space.name, rollout.target()};
-  const bool could_skip = name_space.bake_s > 0 && totals->selected() == 0 && name_space.selection != nullptr;
-  const absl::Duration now = ports_.loop.Now();
-  std::vector<RolloutClient> clients;
-  ForEachClient(name_space.name, [&](const Client& watcher) {
-    if (watcher.identity.id.empty()) return;
-    RolloutClient& client = clients.emplace_back(watcher.InRolloutOf(name_space.name, now));
-    client.is_selected = IsSelected(watcher, name_space);
-    client.has_target = client.is_selected && watcher.has != nullptr && watcher.has->Has(target);
-    client.has_rejected = client.has_target && Rejects(watcher, rollout.id());
-    // A host that hangs or loses power closes no connection.
-    const bool is_silent = client.has_target && !watcher.sink->CheckPeer();
-    const bool owes_report = client.is_selected && watcher.has_run_id && !client.has_rejected &&
-                             !reports_.HasApplied(rollout.id(), watcher.client) &&
-                             !(client.has_target && watcher.state == cairn::v1::CONFIG_CLIENT_STATE_APPLIED);
-    client.is_unanswered = is_silent || owes_report;
-    if (name_space.bake_s > 0 && client.is_unanswered) totals->set_unanswered(totals->unanswered() + 1);
-    if (could_skip && name_space.selection->IsCandidate(rollout.step(), watcher.identity))
-      totals->set_has_candidates(true);
-  });
-  if (with_fetchers) fetchers_.Count(name_space, now, &clients, totals);
-  faults_.Count(name_space, clients, totals);
-  evidence_.Count(name_space, clients, now, totals);
-}
-
-bool ConfigWatches::HasClientWithInstance(const std::string& name_space,
-                                          const cairn::v1::RolloutGuard& guard) const {
-  bool found = false;
-  ForEachClient(name_space, [&](const Client& watcher) {
-    found = found || faults_.HasInstance(guard, watcher.identity.id);
-  });
-  return found;
+  return groups != affected_.end() && std::ranges::any_of(groups->second, [&](const std::string& name) {
+           return std::ranges::any_of(groups_.at(name)->watchers, [&](const auto& one) {
+             return matches(static_cast<const Client&>(*one.second).identity.id);
+           });
+         });
 }
 
 void ConfigWatches::List(const std::string& name_space, uint32_t limit,
@@ -561,6 +497,8 @@ void ConfigWatches::List(const std::string& name_space, uint32_t limit,
       client->set_reason(watcher.reason);
       client->set_watching_ms(WatchingMs(watcher));
       client->set_selected(watcher.selected);
+      if (watcher.needs_restart) client->set_needs_restart(true);
+      if (watcher.is_unhealthy) client->set_unhealthy(true);
     }
   }
 }

@@ -28,10 +28,7 @@
 #include "server/services/config/catalog.h"
 #include "server/services/config/client_counts.h"
 #include "server/services/config/config.h"
-#include "server/services/config/rollout_evidence.h"
-#include "server/services/config/rollout_faults.h"
-#include "server/services/config/rollout_fetchers.h"
-#include "server/services/config/rollout_reports.h"
+#include "server/services/config/rollout_client.h"
 #include "server/services/config/view.h"
 #include "server/services/config/watch_steps.h"
 
@@ -45,10 +42,13 @@ struct ConfigWatchStats : TableWatchStats {
 class ConfigWatches final : public TableWatches {
  public:
   using HeaderFor = std::function<cairn::v1::ConfigHeader(storage::Revision revision, uint64_t age_ms)>;
+  // True while a starting client should wait for a place among that rollout's canaries.
+  using ClaimsPlace = std::function<bool(const ConfigNamespace& rollout, const std::string& name_space,
+                                         const ConfigIdentity& client, absl::Duration started_at)>;
 
   // All are borrowed.
   ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& views, const Secrets& secrets,
-                HeaderFor header, FindInstanceHealth find_instance, VisitInstances visit_instances,
+                HeaderFor header, RolloutObserver& rollouts, ClaimsPlace claims_place,
                 std::function<int64_t()> wall_clock_ms);
   ~ConfigWatches() override;
 
@@ -70,18 +70,10 @@ class ConfigWatches final : public TableWatches {
   // A client watches at another member, and runs on that version unless it is empty: what is remembered of it
   // is taken back, unless it watches here.
   void TakeBack(const ClientReport& applied);
-  // What to tell another member (TakeBack) that says `totals` of the namespace's rollout, of at most `limit`
-  // clients: those that watch here, of who left there without a word; and of who rejected the target there,
-  // those that said here last that they run on it.
-  std::vector<ClientReport> BackFrom(const ConfigNamespace& name_space, const internal::ConfigTotals& totals,
-                                     size_t limit) const;
-  // Of the clients that watch here, also children of the namespace, and have its rollout's target by its
-  // selection; and of those that have gone, who rejected it here or left without a word.
-  void Count(const ConfigNamespace& name_space, internal::ConfigTotals* totals) const;
-  // Adds departures and unhealthy instances to what Count() has filled in.
-  void CountFaults(const ConfigNamespace& name_space, bool with_fetchers, internal::ConfigTotals* totals);
-  // True if a client of the namespace, or of a child, has an instance of the guard's service.
-  bool HasClientWithInstance(const std::string& name_space, const cairn::v1::RolloutGuard& guard) const;
+  // The clients with an id that the namespace's rollout can reach. They are valid until the watches change.
+  std::vector<RolloutClient> ClientsOf(const ConfigNamespace& rollout) const;
+  // True if a client of the namespace, or of a child, has an id that `matches`.
+  bool HasClient(const std::string& name_space, absl::FunctionRef<bool(const std::string& id)> matches) const;
   // Appends those of a namespace (empty: of all), at most `limit` in all.
   void List(const std::string& name_space, uint32_t limit,
             cairn::v1::ListConfigClientsResponse* response) const;
@@ -96,7 +88,6 @@ class ConfigWatches final : public TableWatches {
   ClientTotals CountAllClients() const;
 
   ConfigWatchStats stats() const;
-  RolloutFetchers& fetchers() { return fetchers_; }
 
  private:
   struct Client;
@@ -108,13 +99,13 @@ class ConfigWatches final : public TableWatches {
   void OnRemoved(Watcher& watcher, bool client_left) override;
 
   void Begin(Client& watcher);
-  void NoteHealth(Client& watcher, const ConfigView* before);
-  void NoteDeparture(const Client& watcher);
-  bool Rejects(const Client& watcher, int64_t rollout) const;
+  // Visits those of the rollouts that still run. The client has `view`, which may be null.
+  void ForEachRollout(const Client& watcher, const std::vector<ConfigChain::Given>& rollouts,
+                      const ConfigView* view,
+                      absl::FunctionRef<void(const ConfigNamespace&, RolloutClient)> visit) const;
+  bool AwaitsPlace(Client& watcher);
   // Returns true if the run watches here.
   bool Close(const ClientReport& report);
-  // Visits the watches of the namespace and of its children.
-  void ForEachClient(const std::string& name_space, absl::FunctionRef<void(const Client&)> visit) const;
   // Finds out on which namespaces a group's views rest, and schedules its watches.
   void Refresh(const std::string& name);
   void SetAncestry(const std::string& name, std::set<std::string> ancestry);
@@ -123,17 +114,14 @@ class ConfigWatches final : public TableWatches {
   // Ends a watch that cannot get the secrets of `to`.
   void Refuse(Client& watcher, const ConfigView& to, const absl::Status& why);
   static void CountGroup(const Namespace& group, ClientCounter* counter);
-  bool IsSelected(const Client& watcher, const ConfigNamespace& rolling_out) const;
 
   ConfigCatalog& catalog_;
   ConfigViews& views_;
   const Secrets& secrets_;
   const HeaderFor header_;
   const std::function<int64_t()> wall_clock_ms_;
-  RolloutReports reports_;
-  RolloutFaults faults_;
-  RolloutEvidence evidence_;
-  RolloutFetchers fetchers_;
+  RolloutObserver& rollouts_;
+  const ClaimsPlace claims_place_;
   DepartedClients departed_;
   ConfigWatchSteps steps_;
   std::map<std::string, std::shared_ptr<Namespace>> groups_;

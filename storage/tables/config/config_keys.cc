@@ -52,6 +52,8 @@ std::string ConfigTotalsKey(std::string_view name_space, uint64_t member) {
 
 std::string ConfigLeftoverKey(std::string_view name_space) { return Begin("cmx", name_space); }
 
+std::string ConfigCanariesKey(std::string_view name_space) { return Begin("cmc", name_space); }
+
 std::string ConfigReleasePrefix(std::string_view name_space) { return BeginInside("csr", name_space); }
 
 std::string ConfigReleaseKey(std::string_view name_space, uint64_t number) {
@@ -84,7 +86,7 @@ std::vector<std::string> ConfigTenantPrefixes(std::string_view tenant) {
   std::vector<std::string> prefixes;
   if (tenant.empty() || tenant.find_first_of(std::string_view("/\0", 2)) != std::string_view::npos)
     return prefixes;
-  for (const char* kind : {"cmd", "cmh", "cmt", "cmx", "csc", "cse", "csn", "csp", "csr"})
+  for (const char* kind : {"cmc", "cmd", "cmh", "cmt", "cmx", "csc", "cse", "csn", "csp", "csr"})
     prefixes.push_back(Begin(kind, tenant) + '/');
   return prefixes;
 }
@@ -94,7 +96,8 @@ bool ParseConfigKey(std::string_view key, ConfigKey* parsed) {
   parsed->kind = static_cast<ConfigKind>(key[kConfigInMemory.size()]);
   const std::string_view rest = key.substr(kConfigInMemory.size() + 1);
   parsed->name_space = rest.substr(0, rest.find(kConfigSeparator));
-  if (parsed->kind == ConfigKind::kHead || parsed->kind == ConfigKind::kLeftover) {
+  if (parsed->kind == ConfigKind::kHead || parsed->kind == ConfigKind::kLeftover ||
+      parsed->kind == ConfigKind::kCanaries) {
     return parsed->name_space.size() == rest.size();
   }
   if (parsed->name_space.size() == rest.size()) return false;

@@ -6,7 +6,7 @@
 //   cmd namespace NUL draft         ConfigDraftRecord csp namespace NUL part        ConfigPart
 //   cmt namespace NUL member        ConfigTotals     cse namespace NUL draft NUL key ConfigDraftItem
 //   cmx namespace                   ConfigLeftover   csn namespace NUL number child (empty)
-//                                                    csc namespace NUL child (empty)
+//   cmc namespace                   ConfigCanaries   csc namespace NUL child (empty)
 //
 // The last ones: `child` has pinned that release of the namespace; it has the namespace for a parent, or has
 // pinned a release of another one that does.
@@ -32,6 +32,7 @@ enum class ConfigKind : char {
   kDraft = 'd',
   kTotals = 't',
   kLeftover = 'x',
+  kCanaries = 'c',
 };
 
 std::string ConfigHeadKey(std::string_view name_space);
@@ -43,6 +44,7 @@ std::string ConfigDraftItemKey(std::string_view name_space, std::string_view dra
 std::string ConfigPinKey(std::string_view name_space, uint64_t number, std::string_view child);
 std::string ConfigChildKey(std::string_view name_space, std::string_view child);
 std::string ConfigLeftoverKey(std::string_view name_space);
+std::string ConfigCanariesKey(std::string_view name_space);
 
 // All records of these kinds of one namespace (and draft) begin with it.
 std::string ConfigDraftPrefix(std::string_view name_space);

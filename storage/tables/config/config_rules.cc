@@ -179,6 +179,12 @@ ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, Conf
       return MoveRollout(command.move_rollout(), &tables, out->mutable_head());
     case ConfigCommand::kTotals:
       return KeepTotals(command.totals(), &tables);
+    case ConfigCommand::kCanaries:
+      KeepCanaries(command.canaries(), &tables);
+      return ClientError::kOk;
+    case ConfigCommand::kClaimPlace:
+      ClaimPlace(command.claim_place(), &tables);
+      return ClientError::kOk;
     case ConfigCommand::kDeleteNamespace:
       return DeleteNamespace(command.delete_namespace(), &tables, out);
     case ConfigCommand::kSweep:
@@ -213,6 +219,8 @@ void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit) {
     case internal::ConfigCommand::kSetRetention:
       return needs(internal::CONFIG_APPROVE);
     case internal::ConfigCommand::kTotals:
+    case internal::ConfigCommand::kCanaries:
+    case internal::ConfigCommand::kClaimPlace:
     case internal::ConfigCommand::kSweep:
     case internal::ConfigCommand::CHANGE_NOT_SET:
       return visit({Need::Kind::kEverything});

@@ -150,7 +150,18 @@ void ConfigTables::VisitTotals(const std::function<void(const ConfigTotals& tota
               });
 }
 
-void ConfigTables::DeleteTotals() { DeleteAll(ConfigTotalsPrefix(name_space_)); }
+void ConfigTables::DeleteTotals() {
+  DeleteAll(ConfigTotalsPrefix(name_space_));
+  if (Canaries().has_value()) txn_->Delete(Space::kSystem, ConfigCanariesKey(name_space_));
+}
+
+std::optional<internal::ConfigCanaries> ConfigTables::Canaries() const {
+  return Find<internal::ConfigCanaries>(txn_, ConfigCanariesKey(name_space_));
+}
+
+void ConfigTables::PutCanaries(const internal::ConfigCanaries& canaries) {
+  Store(txn_, ConfigCanariesKey(name_space_), canaries);
+}
 
 void ConfigTables::PutPin(const cairn::v1::ConfigParent& parent) {
   txn_->Put(Space::kSystem, ConfigPinKey(parent.namespace_(), parent.release(), name_space_), {}, 0);

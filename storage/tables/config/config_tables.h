@@ -70,7 +70,10 @@ class ConfigTables {
 
   void PutTotals(const cairn::internal::ConfigTotals& totals);
   void VisitTotals(const std::function<void(const cairn::internal::ConfigTotals& totals)>& visit) const;
+  // Deletes the canaries too.
   void DeleteTotals();
+  std::optional<cairn::internal::ConfigCanaries> Canaries() const;
+  void PutCanaries(const cairn::internal::ConfigCanaries& canaries);
 
   // This namespace has pinned a parent's release, or has no longer.
   void PutPin(const cairn::v1::ConfigParent& parent);

@@ -1,5 +1,6 @@
 #include "storage/tables/config/rollout_rules.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "storage/tables/config/publication.h"
@@ -119,6 +120,28 @@ ClientError KeepTotals(const ConfigTotals& totals, ConfigTables* tables) {
     tables->PutTotals(totals);
   }
   return ClientError::kOk;
+}
+
+void KeepCanaries(const internal::ConfigCanaries& canaries, ConfigTables* tables) {
+  const std::optional<ConfigHead> head = tables->Head();
+  if (!head.has_value() || !RolloutRuns(*head) || head->rollout().id() != canaries.rollout()) return;
+  if (canaries.serial() == tables->Canaries().value_or(internal::ConfigCanaries()).serial() + 1)
+    tables->PutCanaries(canaries);
+}
+
+void ClaimPlace(const internal::ConfigPlaceClaim& claim, ConfigTables* tables) {
+  std::optional<internal::ConfigCanaries> canaries = tables->Canaries();
+  if (!canaries.has_value() || canaries->rollout() != claim.rollout()) return;
+  if (canaries->names_size() >= config_limits::kCanaryNames ||
+      std::ranges::count(canaries->names(), claim.name()) > 0)
+    return;
+  for (internal::ConfigCanaries::Places& places : *canaries->mutable_places()) {
+    if (places.group() != claim.group() || places.free() == 0) continue;
+    places.set_free(places.free() - 1);
+    canaries->add_names(claim.name());
+    canaries->set_serial(canaries->serial() + 1);
+    return tables->PutCanaries(*canaries);
+  }
 }
 
 }  // namespace cairn::storage

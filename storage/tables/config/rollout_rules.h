@@ -29,6 +29,10 @@ ClientError MoveRollout(const cairn::internal::ConfigRolloutMove& move, ConfigTa
                         cairn::internal::ConfigHead* head);
 // Totals of a rollout that is over are passed over. kConfigNotFound.
 ClientError KeepTotals(const cairn::internal::ConfigTotals& totals, ConfigTables* tables);
+// Both ignore a command that is outdated, and one for a rollout that is over. Its sender reads the result
+// from the record.
+void KeepCanaries(const cairn::internal::ConfigCanaries& canaries, ConfigTables* tables);
+void ClaimPlace(const cairn::internal::ConfigPlaceClaim& claim, ConfigTables* tables);
 
 }  // namespace cairn::storage
 

@@ -68,13 +68,15 @@ class RolloutSum {
   bool HasReturned(uint64_t run) const { return returned_.contains(run); }
   bool IsLost(uint64_t client) const { return lost_by_.contains(client); }
   bool IsUndecided(const cairn::internal::ConfigDeparture& departure) const {
-    return !HasReturned(departure.run()) &&
-           !IsCounted(departure.client(), departure.run(), departure.again());
+    return !HasReturned(departure.run()) && !IsCounted(departure);
   }
-  // True if the list of lost clients would not change by this run's loss.
-  bool IsCounted(uint64_t client, uint64_t run, bool again) const {
-    return IsLost(client) &&
-           (!again || lost_runs_.contains(run) || lost_twice_.contains(client) || WasFailing(client));
+  bool HasCrashed(uint64_t run) const { return crashed_runs_.contains(run); }
+  // True if the leader's lists would not change by this run's loss.
+  bool IsCounted(const cairn::internal::ConfigDeparture& departure) const {
+    const uint64_t client = departure.client(), run = departure.run();
+    if (departure.has_attempt()) return HasCrashed(run);
+    return IsLost(client) && (!departure.again() || lost_runs_.contains(run) ||
+                              lost_twice_.contains(client) || WasFailing(client));
   }
   // Counts the client's crashes without the target, until it recovers. A critical instance counts as two.
   int EarlierFailures(uint64_t client) const {
@@ -85,8 +87,6 @@ class RolloutSum {
     return failures;
   }
   bool WasFailing(uint64_t client) const { return EarlierFailures(client) > 1; }
-  // The runs of those clients, by client.
-  const std::multimap<uint64_t, uint64_t>& failing() const { return failing_; }
   // By run.
   const std::map<uint64_t, cairn::internal::ConfigDeparture>& departures() const { return departures_; }
   // The number of clients that have left, and are neither back nor lost.
@@ -120,6 +120,7 @@ class RolloutSum {
       for (const auto& departure : *departures) departures_.emplace(departure.run(), departure);
     }
     for (const auto& each : totals.failing()) failing_.emplace(each.client(), each.run());
+    for (const auto& crash : totals.progress().crashes()) crashed_runs_.insert(crash.run());
     unanswered_ += totals.unanswered();
     returned_.insert(totals.returned().begin(), totals.returned().end());
     lost_selected_ += totals.lost_selected();
@@ -158,6 +159,7 @@ class RolloutSum {
   std::map<uint64_t, cairn::internal::ConfigDeparture> departures_;
   std::multimap<uint64_t, uint64_t> failing_;
   std::set<uint64_t> lost_runs_;
+  std::set<uint64_t> crashed_runs_;
   std::set<uint64_t> lost_twice_;
   std::set<uint64_t> returned_;
   std::set<uint64_t> lost_by_;

@@ -43,7 +43,7 @@ class ParsedConfigCommand final : public TableCommandOf<internal::ConfigCommand,
     }
     return added;
   }
-  bool IsMembersReport() const override { return message().has_totals(); }
+  bool IsMembersReport() const override { return message().has_totals() || message().has_claim_place(); }
 };
 
 }  // namespace

@@ -43,7 +43,7 @@ def test_earlier_content_that_staging_has_aborted_does_not_pass_as_a_revert(fold
         declare(folder, shop=(value, {}), cart=(value, {}))
         folder.apply()
     declare(folder, shop=(1, {"rollout": BAKE}), cart=(1, {}))
-    folder.apply("--only", folder.shop)
+    folder.config("rollout start", "--to", 1, "--bake", "1h", "--author", "ann")
     folder.config("rollout pause", "--author", "ann")
     assert "paused by ann" in folder.apply("--only", folder.shop, "--no-rollout", code=1)
     folder.config("rollout abort")
@@ -61,12 +61,22 @@ def test_a_revert_waits_for_a_drifted_parent_only_if_it_changes_that_too(folder,
     assert outcomes(folder, code=1) == ["refused", outcome]
 
 
+def test_a_revert_with_a_bake_arrives_by_itself_while_the_service_is_down(folder):
+    for values in ("pool: 5", "pool: 0"):
+        folder.declare_shop(values)
+        folder.apply()
+    folder.declare_shop("pool: 5", rollout=BAKE | {"service": "shop", "deadline": "2h"})
+    assert "the repair skipped its steps" in folder.apply("--wait")
+    assert folder.values() == {"pool": "5"}
+
+
 @pytest.mark.parametrize("obstacle", ["no instance", "a rollout that waits", "an abort"])
 def test_a_revert_arrives_through_the_option_that_is_named(folder, obstacle):
     for values in ("pool: 5", "pool: 0"):
         folder.declare_shop(values)
         folder.apply()
-    folder.declare_shop("pool: 5", rollout=BAKE | ({"service": "shop"} if obstacle == "no instance" else {}))
+    by_hand = {"steps": ["100%"]}
+    folder.declare_shop("pool: 5", rollout=by_hand | ({"service": "shop"} if obstacle == "no instance" else {}))
     if obstacle == "an abort":
         folder.apply()
         folder.config("rollout abort")

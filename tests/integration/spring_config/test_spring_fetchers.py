@@ -52,12 +52,13 @@ def test_an_instance_that_goes_down_aborts(fleet):
     assert fleet.refresh() == {"a: 1\n"}
 
 
-def test_a_good_release_completes_also_after_a_step_that_selects_nobody(fleet):
+def test_a_good_release_completes_with_one_canary_first(fleet):
     # Register them without a TTL, because each step would wait for it.
     for host in HOSTS:
         instance = {"service": f"{fleet.tenant}-plain", "id": str(host), "address": f"127.0.0.{host}"}
         fleet.caller.Registry.Register(instances=[instance])
     fleet.roll_out({"a": 2}, bake_s=2, selector={"percent": 0.01}, service=f"{fleet.tenant}-plain")
+    wait_until(lambda: fleet.refresh() == {"a: 1\n", "a: 2\n"}, 60, "the canary", 0.5)
     wait_until(lambda: fleet.refresh() == {"a: 2\n"}, 60, "the last step", 0.5)
     assert fleet.await_end() == "completed"
 
@@ -73,3 +74,14 @@ def test_without_a_service_they_are_named_and_no_other_client_completes_the_roll
         events.report(id="other", versions=events.next()["versions"])
         wait_until(lambda: "cannot see how 3 of 4" in fleet.rollout().concern, 60, "the concern")
         assert f"{named}: 3 on the release and unguarded" in fleet.api.config("rollout status", "prod/shop")
+
+
+def test_a_start_takes_the_place_of_a_canary_that_has_not_refreshed(fleet):
+    fleet.roll_out({"a": 2}, selector={"percent": 10}, service=fleet.tenant)
+    hosts = iter(range(20, 250))
+
+    def starts_on_the_release():
+        return fleet.api.text("shop-prod.properties", member=1, source=next(hosts)) == "a: 2\n"
+
+    wait_until(starts_on_the_release, 60, "a free place", 0.5)
+    assert not any(starts_on_the_release() for _ in range(5))

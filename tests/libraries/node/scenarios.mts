@@ -1,7 +1,7 @@
 // Runs the commands of test_alike.py with the Node library. drivers.py describes them.
 import { createInterface } from "node:readline";
 import { inspect } from "node:util";
-import { Cairn, type Config, type ConfigFollower, type Registration, type Service } from "cairn-client";
+import { Cairn, type Config, type ConfigFollower, NeedsRestart, type Registration, type Service } from "cairn-client";
 
 type Command = Record<"do" | "service" | "key" | "zone" | "namespace" | "kind", string> &
   Record<"count" | "ttl", number> & { check_port?: number; return_within?: number };
@@ -19,8 +19,9 @@ function connect(returnWithinMs = 300_000): Cairn {
   return client;
 }
 
-function apply({ items }: Config): void {
+function apply({ items }: Config): NeedsRestart | undefined {
   if ("reject" in items) throw new Error(`bad value ${JSON.stringify(items.reject)}`);
+  return "restart" in items ? new NeedsRestart(items.restart) : undefined;
 }
 
 const cairn = connect();
@@ -52,6 +53,10 @@ const commands: Record<string, (command: Command) => unknown> = {
   pick: ({ zone }) => Array.from({ length: 4000 }, () => service.pick({ fromZone: zone }).id),
   async follow({ namespace }) {
     follower = await cairn.followConfig(namespace, { id: "node", apply, cacheFile: options.cache });
+  },
+  set_health({ key }) {
+    if (key) follower.setUnhealthy(key);
+    else follower.setHealthy();
   },
   mark_failed() {
     process.exitCode = 1;

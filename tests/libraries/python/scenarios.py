@@ -15,6 +15,7 @@ SECOND = datetime.timedelta(seconds=1)
 def apply(config):
     if "reject" in config:
         raise ValueError(f"bad value {config['reject']!r}")
+    return cairn.NeedsRestart(config["restart"]) if "restart" in config else None
 
 
 class Driver:
@@ -60,6 +61,9 @@ class Driver:
 
     def follow(self, namespace):
         self.follower = self.client.follow_config(namespace, apply, client_id="python", cache_file=OPTIONS["cache"])
+
+    def set_health(self, key):
+        self.follower.set_unhealthy(key) if key else self.follower.set_healthy()
 
     def mark_failed(self):
         self.client.close(failed=True)

@@ -1,7 +1,7 @@
 """Service registration, discovery and configuration with a cairn cluster."""
 
 from ._client import AsyncClient, Client
-from ._config import ConfigFollower
+from ._config import ConfigFollower, NeedsRestart
 from ._errors import ClosedError, Error, ForkedError, NoInstanceError, RefusedError, RejectedError, UnavailableError
 from ._grpc_setup import keep_fork_from_hanging as _keep_fork_from_hanging
 from ._instance import Check, Instance, Port, Selector, State
@@ -19,6 +19,7 @@ __all__ = [
     "Error",
     "ForkedError",
     "Instance",
+    "NeedsRestart",
     "NoInstanceError",
     "Port",
     "RefusedError",

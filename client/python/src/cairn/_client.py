@@ -135,6 +135,7 @@ class Client(_BaseClient):
 
         `apply` gets each configuration, one at a time, and rejects it by raising an exception. It gets the content of
         `cache_file` if no member answers in time, or if it rejects the cluster's first configuration.
+        It returns `NeedsRestart` for a configuration that takes effect only after a restart.
         Only a client with a `client_id` reports and takes part in rollouts.
         """
         if inspect.iscoroutinefunction(apply):
@@ -236,20 +237,19 @@ class AsyncClient(_BaseClient):
             await asyncio.to_thread(task.close)
 
 
-def _in_running_loop(apply: Callable[[Config], object]) -> Callable[[Config], None]:
+def _in_running_loop(apply: Callable[[Config], object]) -> Callable[[Config], object]:
     """Returns a function for another thread, which runs `apply` in the caller's event loop and waits for it."""
     loop = asyncio.get_running_loop()
 
-    async def run(config: Config) -> None:
-        if inspect.isawaitable(result := apply(config)):
-            await result
+    async def run(config: Config) -> object:
+        return await result if inspect.isawaitable(result := apply(config)) else result
 
-    def run_and_wait(config: Config) -> None:
+    def run_and_wait(config: Config) -> object:
         # The end of the loop is not a rejection, which could abort a rollout.
         if loop.is_closed():
             raise ClosedError("the event loop is closed")
         try:
-            asyncio.run_coroutine_threadsafe(run(config), loop).result()
+            return asyncio.run_coroutine_threadsafe(run(config), loop).result()
         except concurrent.futures.CancelledError:
             raise ClosedError("the event loop has cancelled apply") from None
 

@@ -1,5 +1,6 @@
 """Follows a configuration, passes each version to the program, and reports the program's answer."""
 
+import dataclasses
 import secrets
 import sys
 import threading
@@ -25,6 +26,14 @@ def _config_of(items: Iterable[Any], names: Any, from_cache: bool = False) -> Co
     return Config({item.key: item.value for item in ordered}, names.release, names.version, from_cache, secret_keys)
 
 
+@dataclasses.dataclass(frozen=True)
+class NeedsRestart:
+    """`apply` returns this to accept a configuration that the program uses only after a restart."""
+
+    why: str = ""
+    """Operators see it, so it should name the keys."""
+
+
 class ConfigFollower(Follower[Config]):
     """The newest configuration that the program has accepted. It stays known while the cluster is away."""
 
@@ -46,6 +55,9 @@ class ConfigFollower(Follower[Config]):
         self._items: dict[str, Any] = {}  # The messages of `_received`, by key.
         self._received: Config | None = None
         self._rejection: str | None = None  # The reason why the program rejected `_received`.
+        self._restart: str | None = None  # The reason why the accepted configuration needs a restart.
+        self._ailment: str | None = None  # The reason why the program is unhealthy.
+        self._verdict: Any = None  # The last report of the open stream, without the program's health.
         self._report: Any = None  # The report that the member of the open stream has not counted yet.
         self._has_had_secrets = False
         self._is_judging = False  # The program has a configuration, and its report does not exist yet.
@@ -56,6 +68,31 @@ class ConfigFollower(Follower[Config]):
         self._note_fork()
         assert self._state is not None, "the client returns only followers that have a configuration"
         return self._state
+
+    def set_unhealthy(self, why: str) -> None:
+        """Says that the program does not work at present. That holds a rollout's step until `set_healthy`."""
+        self._set_health(plain_text(without_secrets(why, self.current)))
+
+    def set_healthy(self) -> None:
+        self._set_health(None)
+
+    def _set_health(self, ailment: str | None) -> None:
+        self._note_fork()
+        with self._changed:
+            if ailment != self._ailment:
+                self._ailment = ailment
+                self._queue_report()
+
+    def _queue_report(self) -> None:
+        """The caller holds `_changed`."""
+        if self._verdict is None:
+            return
+        self._report = report = REPORT_CONFIG.request()
+        report.CopyFrom(self._verdict)
+        if self._ailment is not None:
+            report.unhealthy = True
+            report.reason = report.reason if report.rejected else self._ailment
+        self._changed.notify_all()
 
     def close(self) -> None:
         """Ends the watch. A pending report is sent first, because a program often exits right after a rejection.
@@ -113,12 +150,13 @@ class ConfigFollower(Follower[Config]):
                 parts = []
                 with self._changed:
                     if report is not None and report.client_id:
-                        self._report = report
+                        self._verdict = report
+                        self._queue_report()
                     self._is_judging = False
                     self._set_outcome(None)
         finally:
             with self._changed:
-                self._report, self._is_judging = None, False
+                self._verdict, self._report, self._is_judging = None, None, False
                 self._changed.notify_all()
 
     def _take(self, parts: list[Any]) -> Any:
@@ -145,21 +183,22 @@ class ConfigFollower(Follower[Config]):
             client_id=self._request.client.id,
             version=config.version,
             rejected=self._rejection is not None,
-            reason=self._rejection,
+            needs_restart=True if self._rejection is None and self._restart is not None else None,
+            reason=self._restart if self._rejection is None else self._rejection,
         )
 
     def _offer(self, config: Config) -> str | None:
         """Passes a configuration to the program. Returns the reason of a rejection, or None."""
         self._has_had_secrets |= bool(config.secret_keys)
         try:
-            if self._apply is not None:
-                self._apply(config)
+            answer = None if self._apply is None else self._apply(config)
         except ClosedError:
             raise
         except Exception as error:
             reason = plain_text(without_secrets(str(error), config) or type(error).__name__)
             log.warning("rejected release %d: %s (%s)", config.release, self._loggable(reason), self._name)
             return reason
+        self._restart = plain_text(without_secrets(answer.why, config)) if isinstance(answer, NeedsRestart) else None
         self._publish(config)
         return None
 

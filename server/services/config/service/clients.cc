@@ -116,8 +116,13 @@ v1::ListConfigClientsResponse JoinClients(MemberAnswers answers, const v1::ListC
 }  // namespace
 
 ConfigClients::ConfigClients(ConfigStore& store, ConfigRights& rights, const Secrets& secrets,
-                             ConfigWatches& watches, MemberQueries& queries)
-    : store_(store), rights_(rights), secrets_(secrets), watches_(watches), queries_(queries) {
+                             ConfigWatches& watches, const RecentFetches& fetches, MemberQueries& queries)
+    : store_(store),
+      rights_(rights),
+      secrets_(secrets),
+      watches_(watches),
+      fetches_(fetches),
+      queries_(queries) {
   queries_.SetHandler(QueryKind::kConfigClients, std::bind_front(&ConfigClients::AnswerClients, this));
   queries_.SetHandler(QueryKind::kConfigClientCounts,
                       std::bind_front(&ConfigClients::AnswerClientCounts, this));
@@ -192,8 +197,7 @@ std::string ConfigClients::AnswerClients(std::string_view question) const {
     KeepWorstClients(request, &response);
   } else {
     watches_.List(request.namespace_(), request.limit(), &response);
-    watches_.fetchers().recent().List(request.namespace_(), request.limit(), store_.kernel().loop().Now(),
-                                      &response);
+    fetches_.List(request.namespace_(), request.limit(), store_.kernel().loop().Now(), &response);
   }
   return response.SerializeAsString();
 }

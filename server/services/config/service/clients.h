@@ -8,6 +8,7 @@
 #include <string>
 
 #include "server/core/kernel/member_queries.h"
+#include "server/services/config/recent_fetches.h"
 #include "server/services/config/service/rights.h"
 #include "server/services/config/watches.h"
 
@@ -16,7 +17,7 @@ namespace cairn::server {
 class ConfigClients : public ServicePart {
  public:
   ConfigClients(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
-                MemberQueries& queries);
+                const RecentFetches& fetches, MemberQueries& queries);
 
   void Stop();
   void Clients(const Caller& caller, v1::ListConfigClientsRequest request,
@@ -37,6 +38,7 @@ class ConfigClients : public ServicePart {
   ConfigRights& rights_;
   const Secrets& secrets_;
   ConfigWatches& watches_;
+  const RecentFetches& fetches_;
   MemberQueries& queries_;
 };
 

@@ -9,12 +9,14 @@ namespace cairn::server {
 ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, const ConfigOptions& options)
     : store_(kernel, *this, options.wall_clock_ms),
       secrets_(kernel, options.secret_keys),
+      runs_(kernel.loop(), options.find_instance),
+      fetchers_(kernel.loop(), store_.catalog(), runs_, options.visit_instances),
       watches_(
           TableWatches::PortsOf(kernel), store_.catalog(), views_, secrets_,
           [this](storage::Revision revision, uint64_t age_ms) { return store_.Header(revision, age_ms); },
-          options.find_instance, options.visit_instances, options.wall_clock_ms),
-      clients_(store_, rights_, secrets_, watches_, queries),
-      rollouts_(store_, rights_, secrets_, watches_, queries, options.wall_clock_ms(),
+          runs_, std::bind_front(&CanaryPlaces::Claims, &places_), options.wall_clock_ms),
+      clients_(store_, rights_, secrets_, watches_, fetchers_.recent(), queries),
+      rollouts_(store_, rights_, secrets_, {watches_, runs_, fetchers_}, queries, options.wall_clock_ms(),
                 options.has_overdue_instances),
       removals_(store_, rights_, options.on_deleted) {
   store_.feed().Start();
@@ -27,6 +29,18 @@ void ConfigService::Stop() {
   rollouts_.desk().SetPaused(true);
   removals_.sweeper().SetPaused(true);
   store_.feed().Stop();
+}
+
+bool ConfigService::AwaitsPlace(const ConfigFetch& fetch, absl::Duration started_at) {
+  if (!rollouts_.desk().HasRollouts() || fetch.is_person) return false;
+  const ConfigIdentity client = ConfigIdentity::Of(fetch.client, fetch.peer_address);
+  bool waits = false;
+  for (const ConfigChain::Given& each : store_.catalog().ChainFor(fetch.name_space, client).not_given) {
+    const ConfigNamespace& rollout = *store_.catalog().FindRollout(each.target.name_space, each.rollout);
+    if (!rollout.canaries.places().empty() && fetchers_.IsStarting(rollout, client))
+      waits = places_.Claims(rollout, fetch.name_space, client, started_at) || waits;
+  }
+  return waits;
 }
 
 // --- The catalog ---

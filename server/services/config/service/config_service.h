@@ -51,9 +51,8 @@ class ConfigService final : public Config, private TableFeed::Owner {
                   Done<std::string> done) override {
     reads_.GetEncoded(caller, std::move(request), std::move(peer_address), std::move(done));
   }
-  void NoteFetch(const ConfigFetch& fetch) override {
-    watches_.fetchers().Note(fetch, store_.kernel().loop().Now());
-  }
+  void NoteFetch(const ConfigFetch& fetch) override { fetchers_.Note(fetch); }
+  bool AwaitsPlace(const ConfigFetch& fetch, absl::Duration started_at) override;
   absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchConfigRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override {
     return reads_.Watch(caller, std::move(request), std::move(peer_address), sink);
@@ -169,6 +168,9 @@ class ConfigService final : public Config, private TableFeed::Owner {
   ConfigViews views_{store_.releases()};
   CheckQueue checks_{store_.kernel().loop()};
   ConfigRights rights_{store_, secrets_};
+  RolloutRuns runs_;
+  RolloutFetchers fetchers_;
+  CanaryPlaces places_{store_.kernel(), std::bind_front(&ConfigStore::ProposeUnwaited, &store_)};
   ConfigWatches watches_;
   ConfigClients clients_;
   Rollouts rollouts_;

@@ -6,7 +6,7 @@
 #include "common/refused_part.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
-#include "server/services/config/rollout_plan.h"
+#include "server/services/config/rollout/plan.h"
 #include "server/services/config/service/shown.h"
 #include "storage/tables/config/config_rules.h"
 
@@ -142,11 +142,8 @@ void Publisher::CheckRolloutPlan(const CallPtr& call) {
 
 void Publisher::Enqueue(const CallPtr& call) {
   // Older members would ignore these fields, so drop them. CheckRolloutPlan() has caught up with the level.
-  if (call->rollout.guard().weighs_evidence() &&
-      store_.kernel().store().level() < storage::Level::kFairGuards) {
-    DropEvidence(&call->rollout);
-    call->command.set_plan(call->rollout.SerializeAsString());
-  }
+  FitPlanToLevel(store_.kernel().store().level(), &call->rollout);
+  call->command.set_plan(call->rollout.SerializeAsString());
   // Only a publication on top of whatever is current waits for the others.
   if (call->base.has_value() || call->command.has_draft() || call->dry_run) return Plan(call);
   queue_.Enter(call->name, [this, call](const absl::Status& status) {

@@ -200,6 +200,7 @@ v1::ListConfigsResponse ConfigReads::SelectConfigs(const Caller& caller,
   if (request.order() == v1::CONFIG_ORDER_NEWEST_FIRST) SortNewestFirst(store_.catalog(), &response);
   response.set_knows_secrets(store_.kernel().store().level() >= storage::Level::kSecrets);
   response.set_knows_baking(store_.kernel().store().level() >= storage::Level::kSafeDefaults);
+  if (store_.kernel().store().level() >= storage::Level::kCanaries) response.set_knows_canaries(true);
   return response;
 }
 

@@ -8,10 +8,11 @@
 #include "common/message_text.h"
 #include "common/names/names.h"
 #include "server/core/kernel/ask_members.h"
+#include "server/services/config/level_refusal.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
 #include "server/services/config/report_questions.h"
-#include "server/services/config/rollout_plan.h"
+#include "server/services/config/rollout/plan.h"
 #include "server/services/config/secrets/secret_reasons.h"
 #include "server/services/config/service/shown.h"
 
@@ -22,7 +23,7 @@ using storage::Revision;
 
 namespace {
 
-// A child's client is described as "ID of NAMESPACE: REASON" (RolloutCount::FillIn). An id can be any text,
+// A child's client is described as "ID of NAMESPACE: REASON" (RolloutRuns). An id can be any text,
 // so every " of " counts.
 bool NamesHiddenConfig(const std::string& rejection, const Visible& visible) {
   constexpr std::string_view kOf = " of ";
@@ -37,6 +38,10 @@ bool NamesHiddenConfig(const std::string& rejection, const Visible& visible) {
 void HideChildren(const Visible& visible, v1::Rollout* rollout) {
   if (rollout->has_concerned_child() && !visible.Config(rollout->concerned_child()))
     rollout->clear_concerned_child();
+  auto& canaries = *rollout->mutable_canaries();
+  canaries.erase(std::remove_if(canaries.begin(), canaries.end(),
+                                [&visible](const auto& one) { return !visible.Config(one.namespace_()); }),
+                 canaries.end());
   auto& rejections = *rollout->mutable_rejections();
   const auto is_hidden = [&visible](const std::string& one) { return NamesHiddenConfig(one, visible); };
   rejections.erase(std::remove_if(rejections.begin(), rejections.end(), is_hidden), rejections.end());
@@ -94,14 +99,15 @@ absl::Status CheckMove(const ConfigNamespace& name_space, internal::ConfigRollou
 
 }  // namespace
 
-Rollouts::Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
-                   MemberQueries& queries, int64_t started_ms, HasOverdueInstances has_overdue)
+Rollouts::Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets,
+                   RolloutDesk::Clients clients, MemberQueries& queries, int64_t started_ms,
+                   HasOverdueInstances has_overdue)
     : store_(store),
       rights_(rights),
       secrets_(secrets),
-      watches_(watches),
+      clients_(clients),
       queries_(queries),
-      desk_(store.kernel(), store.catalog(), watches, started_ms, std::move(has_overdue),
+      desk_(store.kernel(), store.catalog(), clients, started_ms, std::move(has_overdue),
             std::bind_front(&ConfigStore::ProposeUnwaited, &store),
             [this](raft::NodeId member, const ClientReport& applied) {
               queries_.Ask(
@@ -183,7 +189,7 @@ void Rollouts::CheckPlanInCluster(const Caller& caller, const std::string& name,
   if (plan.steps().empty()) return done(std::string());
   v1::Rollout asked;
   asked.set_namespace_(name);
-  *asked.mutable_plan()->mutable_guard() = plan.guard();
+  *asked.mutable_plan() = plan;
   if (!NeedsBakingLevel(plan)) return CheckClients(asked, std::move(done));
   store_.Barrier(caller, {}, [this, asked = std::move(asked), done = std::move(done)](auto header) mutable {
     if (!header.ok()) return done(header.status());
@@ -193,6 +199,10 @@ void Rollouts::CheckPlanInCluster(const Caller& caller, const std::string& name,
                                         "12: upgrade all members, then run "
                                         "cairn upgrade finish"));
     }
+    if (store_.kernel().store().level() < storage::Level::kCanaries &&
+        (asked.plan().has_deadline_s() || asked.plan().requires_restart()))
+      return done(
+          RefuseBelowLevel("a rollout's deadline, and its demand for a restart, need feature level 14"));
     CheckClients(asked, std::move(done));
   });
 }
@@ -208,7 +218,10 @@ void Rollouts::CheckClients(const v1::Rollout& asked, Done<std::string> done) {
     }
     const v1::RolloutGuard& guard = asked.plan().guard();
     const std::string warning = fetchers.empty() ? "" : fetchers.Warning(guard);
-    if (guard.service().empty() || fetchers.HasInstance()) return done(warning);
+    // A service that is down has no instance, and needs its repair all the more.
+    const bool is_repair =
+        asked.plan().repair() && store_.kernel().store().level() >= storage::Level::kCanaries;
+    if (guard.service().empty() || fetchers.HasInstance() || is_repair) return done(warning);
     AskMembers(store_.kernel(), queries_, QueryKind::kConfigHasInstance, question,
                AnswerHasInstance(question), config_limits::kMemberTimeLimit,
                [alive, asked, warning, done = std::move(done)](const MemberAnswers& answers) mutable {
@@ -226,15 +239,16 @@ void Rollouts::CheckClients(const v1::Rollout& asked, Done<std::string> done) {
 std::string Rollouts::AnswerFetchers(std::string_view question) const {
   v1::Rollout asked;
   if (!asked.ParseFromArray(question.data(), static_cast<int>(question.size()))) return "";
-  return watches_.fetchers()
-      .Preview(asked.namespace_(), asked.plan().guard(), store_.kernel().loop().Now())
-      .SerializeAsString();
+  return clients_.fetchers.Preview(asked.namespace_(), asked.plan().guard()).SerializeAsString();
 }
 
 std::string Rollouts::AnswerHasInstance(std::string_view question) const {
   v1::Rollout asked;
   if (!asked.ParseFromArray(question.data(), static_cast<int>(question.size()))) return "";
-  return watches_.HasClientWithInstance(asked.namespace_(), asked.plan().guard()) ? "1" : "";
+  const auto has_instance = [&](const std::string& id) {
+    return clients_.runs.InstanceOf(asked.plan().guard(), id).has_value();
+  };
+  return clients_.watches.HasClient(asked.namespace_(), has_instance) ? "1" : "";
 }
 
 v1::Rollout Rollouts::Shown(const std::string& name, const internal::ConfigHead& head, const Caller& caller,

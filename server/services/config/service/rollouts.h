@@ -8,7 +8,7 @@
 #include <string>
 
 #include "server/core/kernel/member_queries.h"
-#include "server/services/config/rollout_desk.h"
+#include "server/services/config/rollout/desk.h"
 #include "server/services/config/service/rights.h"
 
 namespace cairn::server {
@@ -21,7 +21,7 @@ struct MoveTerms {
 
 class Rollouts : public ServicePart {
  public:
-  Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
+  Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, RolloutDesk::Clients clients,
            MemberQueries& queries, int64_t started_ms, HasOverdueInstances has_overdue);
 
   void Stop() {
@@ -56,7 +56,7 @@ class Rollouts : public ServicePart {
   ConfigStore& store_;
   ConfigRights& rights_;
   const Secrets& secrets_;
-  ConfigWatches& watches_;
+  const RolloutDesk::Clients clients_;
   MemberQueries& queries_;
   RolloutDesk desk_;
 };

@@ -1,8 +1,11 @@
 #include "server/services/config/service/shown.h"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
-#include "server/services/config/rollout_faults.h"
+#include "server/services/config/limits.h"
+#include "server/services/config/rollout/plan.h"
 #include "storage/tables/config/limits.h"
 #include "storage/tables/config/rollout_sum.h"
 
@@ -33,6 +36,29 @@ void ShowClock(const internal::ConfigRolloutRecord& record, const internal::Conf
     shown->set_concern("all clients that got the release have left");
   if (record.has_paused_by()) shown->set_wait(v1::ROLLOUT_WAIT_PAUSED);
   shown->set_paused_by(record.paused_by());
+}
+
+void ShowGuard(const ConfigNamespace& rollout, v1::Rollout* shown) {
+  const internal::ConfigRolloutProgress& progress = rollout.RolloutProgress();
+  if (progress.nears_deadline() && progress.step() == shown->step() &&
+      !rollout.head.rollout().has_paused_by()) {
+    const absl::Duration left = DeadlineOf(rollout) - absl::Milliseconds(progress.waited_ms());
+    shown->set_deadline_in_s(
+        static_cast<uint32_t>(absl::ToInt64Seconds(std::max(left, absl::ZeroDuration()))));
+  }
+  std::set<std::pair<std::string, std::string>> canaries;
+  for (const auto& [member, totals] : rollout.totals) {
+    for (const v1::RolloutCanary& one : totals.canaries()) {
+      if (canaries.size() < config_limits::kCanariesShown &&
+          canaries.emplace(one.namespace_(), one.id()).second)
+        *shown->add_canaries() = one;
+    }
+  }
+  if (rollout.has_rules_of_level_13 && shown->wait() == v1::ROLLOUT_WAIT_MEMBER) {
+    shown->set_concern(
+        "an older member has begun this rollout, and cannot judge the clients of upgraded ones. If it leads, "
+        "check the clients and run cairn config rollout promote, or cairn apply --no-rollout");
+  }
 }
 
 }  // namespace
@@ -103,6 +129,7 @@ v1::Rollout ShownRollout(const ConfigCatalog& catalog, const std::string& name, 
     if (const FetcherSum fetchers = is_known ? name_space->Fetchers() : FetcherSum(); !fetchers.empty())
       *shown.mutable_fetchers() = fetchers.Shown();
     ShowClock(record, is_known ? name_space->RolloutProgress() : internal::ConfigRolloutProgress(), &shown);
+    if (is_known) ShowGuard(*name_space, &shown);
   }
   const uint64_t group = name_space != nullptr && shown.has_concern()
                              ? name_space->RolloutProgress().concerned_group()

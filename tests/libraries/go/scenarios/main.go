@@ -33,6 +33,9 @@ func apply(config *cairn.Config) error {
 	if value, isSet := config.Values["reject"]; isSet {
 		return fmt.Errorf("bad value %q", value)
 	}
+	if value, isSet := config.Values["restart"]; isSet {
+		return cairn.NeedsRestart(value)
+	}
 	return nil
 }
 
@@ -136,6 +139,12 @@ func (d *driver) run(c command) (value any, err error) {
 		value = ids
 	case "follow":
 		d.follower, err = d.client.FollowConfig(ctx, cairn.ConfigOptions{Namespace: c.Namespace, ID: "go", Apply: apply})
+	case "set_health":
+		if c.Key != "" {
+			d.client.SetUnhealthy(c.Key)
+		} else {
+			d.client.SetHealthy()
+		}
 	case "mark_failed":
 		d.client.MarkFailed()
 	case "config":

@@ -12,8 +12,8 @@ cairn_test(config_service_test
     config_service_test.cc
     config_watches_test.cc
     dry_run_test.cc
+    rollout_canaries_test.cc
     rollout_clock_test.cc
-    rollout_evidence_test.cc
     rollout_fetchers_test.cc
     rollout_guards_test.cc
     rollout_reports_test.cc

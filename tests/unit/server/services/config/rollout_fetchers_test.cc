@@ -10,7 +10,7 @@ using testing::HasSubstr;
 
 class RolloutFetchersTest : public RolloutClockTest {
  protected:
-  RolloutFetchersTest() { RaiseLevel(storage::Level::kFairGuards); }
+  RolloutFetchersTest() { RaiseLevel(storage::Level::kCanaries); }
 
   static std::string Host(int number) { return absl::StrCat("10.0.0.", number); }
   void Fetch(int host, bool is_person = false) {
@@ -26,9 +26,9 @@ class RolloutFetchersTest : public RolloutClockTest {
     Fetch(host);
     SetStatus(host, true);
   }
-  void StartForService(int hosts, int refreshed) {
+  void StartForService(int hosts, int refreshed, uint32_t bake_s = 240) {
     for (int host = 0; host < hosts; ++host) Launch(host);
-    v1::RolloutPlan plan = Baking(240);
+    v1::RolloutPlan plan = Baking(bake_s);
     plan.mutable_guard()->set_service("shop");
     Start(plan);
     for (int host = 0; host < refreshed; ++host) Fetch(host);
@@ -58,14 +58,15 @@ TEST_F(RolloutFetchersTest, AnInstanceThatStaysDownAbortsButOneFailedCheckDoesNo
   ASSERT_TRUE(Runs());
   SetStatus(1, false);
   Pass(110);
-  EXPECT_THAT(Rollout().reason(), HasSubstr("1 of 5 instances of shop became unhealthy"));
+  EXPECT_THAT(Rollout().reason(),
+              HasSubstr("unhealthy or silent on release 2 for a minute: 10.0.0.1; refresh"));
 }
 
-TEST_F(RolloutFetchersTest, AWholeServiceThatIsDownAbortsSooner) {
+TEST_F(RolloutFetchersTest, AServiceThatIsDownAbortsWithoutWaitingForItsTtl) {
   StartForService(3, 3);
   for (int host = 0; host < 3; ++host) SetStatus(host, false);
-  Pass(30);
-  EXPECT_THAT(Rollout().reason(), HasSubstr("3 of 3 instances"));
+  Pass(65);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("3 of 3 clients"));
 }
 
 TEST_F(RolloutFetchersTest, ADeploymentDoesNoHarm) {
@@ -80,8 +81,8 @@ TEST_F(RolloutFetchersTest, ADeploymentDoesNoHarm) {
   EXPECT_TRUE(Completes());
 }
 
-TEST_F(RolloutFetchersTest, ADeadInstanceAbortsUnlessItHasASuccessor) {
-  StartForService(4, 4);
+TEST_F(RolloutFetchersTest, WithoutABakeADeadInstanceAbortsUnlessItHasASuccessor) {
+  StartForService(4, 4, /*bake_s=*/0);
   Launch(9);
   Expire(0);
   Pass(150);
@@ -115,14 +116,14 @@ TEST_F(RolloutFetchersTest, ACrashLoopHoldsTheStep) {
   EXPECT_EQ(Rollout().step(), 0);
 }
 
-TEST_F(RolloutFetchersTest, AFailureCountsThroughADeregistration) {
-  StartForService(8, 8);
+TEST_F(RolloutFetchersTest, WithoutABakeAFailureCountsThroughADeregistration) {
+  StartForService(8, 8, /*bake_s=*/0);
   instances_.erase(Host(0));  // as in a refresh
   Pass(4);
   SetStatus(0, false);
   Pass(110);
   EXPECT_FALSE(Runs());
-  StartForService(8, 8);
+  StartForService(8, 8, /*bake_s=*/0);
   SetStatus(1, false);
   Pass(40);
   instances_.erase(Host(1));
@@ -130,12 +131,21 @@ TEST_F(RolloutFetchersTest, AFailureCountsThroughADeregistration) {
   EXPECT_THAT(Rollout().reason(), HasSubstr("refresh or restart the Spring clients"));
 }
 
-TEST_F(RolloutFetchersTest, ASuccessorOnTheBaseProvesNothing) {
+TEST_F(RolloutFetchersTest, OneDeadInstanceLooksLikeAPreemptionButTwoAbort) {
   StartForService(4, 4);
-  SetStatus(9, true);
   Expire(0);
-  EXPECT_FALSE(Completes());
-  EXPECT_THAT(Rollout().concern(), HasSubstr("cannot see how 1 of 4"));
+  Pass(200);
+  ASSERT_TRUE(Runs());
+  Expire(1);
+  Pass(190);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("2 of 4 clients were lost"));
+}
+
+TEST_F(RolloutFetchersTest, AMemberThatForgetsAllOfThemAbortsNothing) {
+  StartForService(4, 4);
+  Restart();
+  Pass(2000);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("cannot see how 4 of 4"));
 }
 
 TEST_F(RolloutFetchersTest, CanariesThatAMemberHasForgottenHoldTheStepUntilTheyFetchAgain) {

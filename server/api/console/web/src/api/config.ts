@@ -55,6 +55,8 @@ export interface ClientCounts {
   silent: number;
   inRollout: number;
   leftAfterRejecting: number;
+  needingRestart?: number;
+  unhealthy?: number;
   rejected: boolean;
   rejections: { reason: string; clients: number; clientId: string; namespace: string }[];
   unansweredMembers: number;
@@ -98,6 +100,7 @@ export interface Guard {
   service?: string;
   maxUnhealthy?: number;
   maxUnhealthyPercent?: number;
+  namesCanaries?: boolean;
   lostLimitIsImplied?: boolean;
   unhealthyLimitIsImplied?: boolean;
 }
@@ -110,6 +113,7 @@ export interface Rollout {
     steps: { selectors: Selector[] }[];
     guard?: Guard;
     bakeS?: number;
+    repair?: boolean;
   };
   step: number;
   state: string;
@@ -134,6 +138,8 @@ export interface Rollout {
   clockRestarts: number;
   concern?: string;
   concernedChild?: string;
+  canaries?: { namespace: string; id: string }[];
+  deadlineInS?: number;
   fetchers?: { behind: number; judged: number; unseen: number; addresses: string[] };
 }
 

@@ -20,13 +20,21 @@ interface Client {
   state: string;
   reason: string;
   selected: boolean;
+  needsRestart?: boolean;
+  unhealthy?: boolean;
 }
 
 const CLIENT_STATES: Record<string, { tone: Tone; word: string }> = {
   CONFIG_CLIENT_STATE_REJECTED: { tone: "critical", word: "rejected" },
   CONFIG_CLIENT_STATE_APPLIED: { tone: "passing", word: "applied" },
 };
-const stateOf = (client: Client) => CLIENT_STATES[client.state] ?? { tone: "starting", word: "silent" };
+
+function stateOf(client: Client): { tone: Tone; word: string } {
+  const state = CLIENT_STATES[client.state] ?? { tone: "starting", word: "silent" };
+  if (state.tone === "critical") return state;
+  if (client.unhealthy) return { tone: "critical", word: "unhealthy" };
+  return client.needsRestart ? { tone: "warning", word: "needs restart" } : state;
+}
 
 const COLUMNS: Column<Client>[] = [
   {
@@ -42,7 +50,7 @@ const COLUMNS: Column<Client>[] = [
       </>
     ),
   },
-  { head: "State", width: 112, cell: (client) => <State tone={stateOf(client).tone}>{stateOf(client).word}</State> },
+  { head: "State", width: 136, cell: (client) => <State tone={stateOf(client).tone}>{stateOf(client).word}</State> },
   { head: "Release", class: "n", width: 84, cell: (client) => client.release },
   { head: "From", class: "m two s", width: 160, cell: (client) => client.peerAddress },
   { head: "Served by", class: "m l", width: 90, cell: (client) => memberName(client.memberId) },

@@ -60,11 +60,13 @@ export function Rejections({ namespace, clients }: { namespace: string; clients:
 export function Clients({ namespace, clients }: { namespace: string; clients: ClientCounts }) {
   const counts: [string, number][] = [
     ["Running", clients.running],
+    ["Of these, needing a restart", clients.needingRestart ?? 0],
     ["Lagging", clients.lagging],
     ["Rejecting", clients.rejecting],
     ["Left after rejecting", clients.leftAfterRejecting],
     ["Without a report", clients.silent],
     ["In the rollout", clients.inRollout],
+    ["Unhealthy", clients.unhealthy ?? 0],
   ];
   return (
     <>

@@ -73,10 +73,26 @@ function Counts(rollout: Rollout) {
   );
 }
 
-function guardRules({ plan: { guard } }: Rollout): string[] {
-  if (!guard) return [];
+function Canaries({ namespace, rollout: { canaries = [], selected } }: { namespace: string; rollout: Rollout }) {
+  if (canaries.length === 0) return null;
+  const names = canaries.map((each) => (each.namespace === namespace ? each.id : `${each.id} of ${each.namespace}`));
+  return (
+    <Section title="Canaries">
+      <p class="m canaries">
+        {names.join(", ")}
+        {names.length < selected && " and others"}
+      </p>
+    </Section>
+  );
+}
+
+function guardRules({ plan: { guard, repair }, deadlineInS }: Rollout): string[] {
+  const hasDeadline = deadlineInS !== undefined && !repair;
+  const deadline = hasDeadline ? [`The step's deadline, in ${duration(deadlineInS)}`] : [];
+  if (!guard) return deadline;
   const { maxRejected, maxRejectedPercent, minAppliedPercent, withinS } = guard;
   const { maxLost, maxLostPercent, service, maxUnhealthy, maxUnhealthyPercent } = guard;
+  const judgesCrashes = guard.namesCanaries && guard.lostLimitIsImplied;
   const ifRepeated = guard.lostLimitIsImplied ? ", if they keep crashing" : "";
   const ifLasting = guard.unhealthyLimitIsImplied ? ", if they do not recover" : "";
   return [
@@ -84,11 +100,16 @@ function guardRules({ plan: { guard } }: Rollout): string[] {
     maxRejectedPercent === undefined ? "" : `Rejections by more than ${maxRejectedPercent} % of the selected clients`,
     minAppliedPercent ? `Fewer than ${minAppliedPercent} % applied after ${duration(withinS)} of a step` : "",
     maxLost === undefined ? "" : `More than ${plural(maxLost, "lost client")}`,
-    maxLostPercent === undefined ? "" : `The loss of more than ${maxLostPercent} % of the clients${ifRepeated}`,
+    judgesCrashes ? "Canaries that crash when they apply the release, keep crashing, or stay away" : "",
+    maxLostPercent === undefined || judgesCrashes
+      ? ""
+      : `The loss of more than ${maxLostPercent} % of the clients${ifRepeated}`,
+    guard.namesCanaries && !service ? "More than 10 % unhealthy canaries, if they do not recover" : "",
     maxUnhealthy === undefined ? "" : `More than ${plural(maxUnhealthy, "unhealthy instance")} of ${service}`,
     maxUnhealthyPercent === undefined
       ? ""
       : `More than ${maxUnhealthyPercent} % unhealthy instances of ${service}${ifLasting}`,
+    ...deadline,
   ].filter(Boolean);
 }
 
@@ -262,7 +283,14 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
                   {rollout.fetchers.addresses.length > 0 && ` Among them: ${rollout.fetchers.addresses.join(", ")}`}
                 </Warning>
               )}
+              {rollout.state === "ROLLOUT_STATE_ABORTED" && rollout.movedBy === "guard" && (
+                <Warning>
+                  Clients have the earlier release again; restart those that are down. Correct the release. If the cause
+                  lay elsewhere, roll out release {rollout.target} again.
+                </Warning>
+              )}
               <Counts {...rollout} />
+              <Canaries namespace={namespace} rollout={rollout} />
               <div class="split">
                 <ClientList {...request} />
                 <Plan namespace={namespace} rollout={rollout} />

@@ -1,9 +1,10 @@
-#include "server/services/config/rollout_pilot.h"
+#include "server/services/config/rollout/pilot.h"
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "server/services/config/limits.h"
 #include "storage/tables/config/limits.h"
 
@@ -16,6 +17,8 @@ using internal::ConfigRolloutProgress;
 // If two looks are further apart, the leader has stalled and has heard nothing meanwhile.
 constexpr absl::Duration kLongestTimeBetweenLooks = absl::Seconds(2);
 constexpr absl::Duration kTimeToSettle = absl::Seconds(5);
+// An unreachable member extends a deadline by at most this time.
+constexpr absl::Duration kLongestExcuse = absl::Minutes(10);
 
 template <typename Predicate>
 bool AnyMember(const ConfigNamespace& name_space, const Predicate& holds) {
@@ -23,34 +26,38 @@ bool AnyMember(const ConfigNamespace& name_space, const Predicate& holds) {
                              [&holds](const auto& entry) { return entry.first != 0 && holds(entry.second); });
 }
 
-// An entry must stay until each member has dropped its departure. Otherwise the client would be lost twice.
-void DropOldLosses(const std::set<uint64_t>& still_named, ConfigRolloutProgress* progress) {
-  auto& lost = *progress->mutable_lost();
+// An entry must stay until each member has dropped its departure. Otherwise it would be counted twice.
+// Returns the number of dropped entries.
+uint32_t DropOldest(const std::set<uint64_t>& still_named,
+                    google::protobuf::RepeatedPtrField<ConfigDeparture>& list) {
   constexpr auto kKept = static_cast<int>(config_limits::kGoneNamed);
-  if (lost.size() <= kKept) return;
+  if (list.size() <= kKept) return 0;
   const auto dropped = std::stable_partition(
-      lost.begin() + kKept, lost.end(),
+      list.begin() + kKept, list.end(),
       [&still_named](const ConfigDeparture& one) { return still_named.contains(one.client()); });
-  std::map<uint64_t, uint32_t> by_group;
-  for (auto one = dropped; one != lost.end(); ++one) by_group[one->group()] += !one->was_failing();
-  for (internal::ConfigGroupMemory& group : *progress->mutable_groups())
-    group.set_earlier_lost(group.earlier_lost() + by_group[group.group()]);
-  progress->set_earlier_lost(progress->earlier_lost() + static_cast<uint32_t>(lost.end() - dropped));
-  lost.erase(dropped, lost.end());
+  const auto count = static_cast<uint32_t>(list.end() - dropped);
+  list.erase(dropped, list.end());
+  return count;
 }
 
-void AddLoss(const storage::RolloutSum& sum, const ConfigDeparture& departure,
-             ConfigRolloutProgress* progress) {
+// A member of level 13 names a client's second loss until the list has it.
+void AddLoss(const ConfigDeparture& departure, ConfigRolloutProgress* progress) {
   auto& lost = *progress->mutable_lost();
-  const auto is_same = [&departure](const ConfigDeparture& one) {
-    return one.client() == departure.client();
-  };
-  const auto earlier = departure.again() ? std::find_if(lost.begin(), lost.end(), is_same) : lost.end();
-  if (earlier != lost.end() && !earlier->was_failing()) return earlier->set_second_run(departure.run());
-  ConfigDeparture& added = (earlier != lost.end() ? *earlier : *lost.Add()) = departure;
-  // One earlier crash excuses one loss, because that run may have begun on a bad base.
-  added.set_was_failing(sum.EarlierFailures(departure.client()) > (departure.again() ? 1 : 0));
+  const auto earlier =
+      departure.again() ? std::ranges::find(lost, departure.client(), &ConfigDeparture::client) : lost.end();
+  if (earlier != lost.end()) return earlier->set_second_run(departure.run());
+  ConfigDeparture& added = *lost.Add() = departure;
   if (static_cast<size_t>(lost.size()) > storage::config_limits::kIdsKept) added.clear_id();
+}
+
+void CountCrash(const ConfigDeparture& crash, int change, ConfigRolloutProgress* progress) {
+  auto& groups = *progress->mutable_namespaces();
+  const auto known = std::ranges::find(groups, crash.group(), &internal::ConfigRunMemory::group);
+  internal::ConfigRunMemory& memory = known == groups.end() ? *groups.Add() : *known;
+  memory.set_group(crash.group());
+  memory.set_crashes(memory.crashes() + change);
+  if (crash.attempt() == ConfigDeparture::APPLY) memory.set_apply_crashes(memory.apply_crashes() + change);
+  if (crash.attempt() == ConfigDeparture::START) memory.set_start_crashes(memory.start_crashes() + change);
 }
 
 void RememberUnhealthy(const ConfigNamespace& name_space, ConfigRolloutProgress* progress) {
@@ -72,33 +79,51 @@ bool MembersHaveAnswered(const ConfigNamespace& name_space, ConfigRolloutProgres
 }
 
 v1::RolloutWait WhyTheClockStands(const ConfigNamespace& name_space, const storage::RolloutSum& sum,
-                                  bool reaches_members) {
+                                  bool reaches_members, bool had_clients) {
   const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
-  const auto is_behind = [&rollout](const internal::ConfigTotals& totals) {
-    return !SaysNothing(totals) && totals.step() != rollout.step();
+  const auto is_behind = [&](const internal::ConfigTotals& totals) {
+    return !SaysNothing(totals) &&
+           ((totals.step() != rollout.step() && totals.step() != kStepThatHoldsOlderLeaders) ||
+            totals.names_seen() < name_space.canaries.step_serial());
   };
   if (rollout.has_paused_by()) return v1::ROLLOUT_WAIT_PAUSED;
   if (!reaches_members || AnyMember(name_space, is_behind)) return v1::ROLLOUT_WAIT_MEMBER;
-  if (sum.selected() == 0) return v1::ROLLOUT_WAIT_NO_CLIENT;
+  const bool names_canaries = name_space.guard.names_canaries();
+  if (names_canaries ? !had_clients : sum.selected() == 0) return v1::ROLLOUT_WAIT_NO_CLIENT;
+  if (names_canaries && !name_space.HasNamedStep()) return v1::ROLLOUT_WAIT_MEMBER;
   // A release that makes programs hang gets no reports, and no rejections either.
-  const bool lacks_reports = sum.applied() == 0 || uint64_t{sum.unanswered()} * 10 > sum.selected();
+  const bool lacks_reports = (sum.applied() == 0 && sum.selected() > (names_canaries ? sum.gone() : 0)) ||
+                             uint64_t{sum.unanswered()} * 10 > sum.selected();
   return lacks_reports ? v1::ROLLOUT_WAIT_NOT_APPLIED : v1::ROLLOUT_WAIT_UNSPECIFIED;
 }
 
-// Jobs and restart loops leave gaps without any client. The clock runs through these gaps, because it would
-// otherwise take many times the step's time until the evidence is weighed.
-bool IsBetweenRuns(const ConfigNamespace& name_space, v1::RolloutWait wait) {
-  return wait == v1::ROLLOUT_WAIT_NO_CLIENT &&
-         AnyMember(name_space, [](const internal::ConfigTotals& totals) {
-           return std::ranges::any_of(totals.groups(), [](const auto& group) { return group.closed() > 0; });
-         });
+internal::ConfigRolloutMove MoveOf(const ConfigNamespace& name_space, internal::ConfigRolloutMove::Kind kind,
+                                   const std::string& reason, uint64_t group = 0) {
+  const bool aborts = kind == internal::ConfigRolloutMove::ABORT;
+  const v1::RolloutFetchers fetchers = name_space.Fetchers().Shown();
+  internal::ConfigRolloutMove move;
+  move.set_kind(kind);
+  move.set_id(name_space.head.rollout().id());
+  move.set_step(name_space.head.rollout().step());
+  move.set_author(aborts ? "guard" : kBakeAuthor);
+  move.set_reason(!aborts
+                      ? reason
+                      : absl::StrCat("guard: ", reason,
+                                     fetchers.judged() + fetchers.unseen() == 0
+                                         ? ""
+                                         : "; refresh or restart the Spring clients that have fetched it"));
+  move.set_group(group);
+  return move;
 }
 
 // Each note is a revision of the store, so a long step gets fewer of them.
 bool IsWorthANote(const ConfigRolloutProgress& noted, ConfigRolloutProgress next, uint32_t bake_s) {
   const uint64_t interval_ms = std::clamp<uint64_t>(uint64_t{bake_s} * 10, 2'000, 30'000);
   if (next.baked_ms() < noted.baked_ms() || next.baked_ms() >= noted.baked_ms() + interval_ms) return true;
+  if (next.waited_ms() + next.excused_ms() >= noted.waited_ms() + noted.excused_ms() + 30'000) return true;
   next.set_baked_ms(noted.baked_ms());
+  next.set_waited_ms(noted.waited_ms());
+  next.set_excused_ms(noted.excused_ms());
   return next.SerializeAsString() != noted.SerializeAsString();
 }
 
@@ -107,7 +132,8 @@ bool IsWorthANote(const ConfigRolloutProgress& noted, ConfigRolloutProgress next
 bool SaysNothing(const internal::ConfigTotals& totals) {
   return totals.selected() == 0 && totals.leaving().empty() && totals.departures().empty() &&
          totals.returned().empty() && totals.instances() == 0 && !totals.has_candidates() &&
-         totals.groups().empty() && totals.failing().empty() && totals.fetchers().empty();
+         totals.groups().empty() && totals.failing().empty() && totals.fetchers().empty() &&
+         totals.namespaces().empty();
 }
 
 bool DeparturesCouldBreak(const v1::RolloutGuard& guard, const storage::RolloutSum& sum) {
@@ -126,15 +152,25 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   last_look_ = conditions.now;
   watched_ += passed;
 
+  const RolloutVerdict& verdict = conditions.verdict;
+  Decision decision;
+  if (verdict.kind == RolloutVerdict::kAborts)
+    return {.move = MoveOf(name_space, internal::ConfigRolloutMove::ABORT, verdict.why, verdict.group)};
+  if (verdict.kind == RolloutVerdict::kCompletes && !name_space.head.rollout().has_paused_by())
+    return {.move = MoveOf(name_space, internal::ConfigRolloutMove::COMPLETE, verdict.why)};
+
   const storage::RolloutSum sum = name_space.RolloutTotals();
   const ConfigRolloutProgress& noted = name_space.RolloutProgress();
   ConfigRolloutProgress progress = noted;
-  Decision decision;
-  progress.mutable_groups()->Assign(conditions.verdict.memory.begin(), conditions.verdict.memory.end());
+  progress.mutable_namespaces()->Assign(verdict.memory.begin(), verdict.memory.end());
   DecideDepartures(name_space, sum, &progress);
   RememberUnhealthy(name_space, &progress);
   name_space.Fetchers().Remember(&progress);
-  if (name_space.bake_s > 0) decision.promotion = Bake(name_space, sum, conditions, passed, &progress);
+  const bool has_deadline = conditions.deadline > absl::ZeroDuration();
+  if (name_space.bake_s > 0 || has_deadline) EnterStep(name_space.head.rollout().step(), &progress);
+  if (name_space.bake_s > 0) decision.move = Bake(name_space, sum, conditions, passed, &progress);
+  if (has_deadline && !decision.move.has_value())
+    decision.move = WatchDeadline(name_space, conditions, passed, &progress);
   if (IsWorthANote(noted, progress, name_space.bake_s)) {
     progress.set_serial(noted.serial() + 1);
     decision.progress = std::move(progress);
@@ -148,9 +184,11 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
   // A run that is back was only cut off.
   const auto is_back = [&sum](const ConfigDeparture& one) { return sum.HasReturned(one.run()); };
   lost.erase(std::remove_if(lost.begin(), lost.end(), is_back), lost.end());
-  for (ConfigDeparture& one : lost) {
-    if (sum.HasReturned(one.second_run())) one.clear_second_run();
+  auto& crashes = *progress->mutable_crashes();
+  for (const ConfigDeparture& crash : crashes) {
+    if (is_back(crash)) CountCrash(crash, -1, progress);
   }
+  crashes.erase(std::remove_if(crashes.begin(), crashes.end(), is_back), crashes.end());
 
   std::map<uint64_t, absl::Duration> undecided;
   std::set<uint64_t> named, newly_lost;
@@ -159,11 +197,14 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
     if (!sum.IsUndecided(departure)) return;
     const absl::Duration since = departed_at_.try_emplace(departure.run(), watched_).first->second;
     if (!undecided.emplace(departure.run(), since).second) return;
-    if (watched_ - since < config_limits::kTakenForLost) {
-      *progress->add_departures() = departure;
-    } else if (newly_lost.insert(departure.client()).second) {
-      AddLoss(sum, departure, progress);
-    }
+    const bool is_lost = watched_ - since >= config_limits::kTakenForLost;
+    if (!is_lost) *progress->add_departures() = departure;
+    if (is_lost && (departure.again() || !sum.IsLost(departure.client())) &&
+        newly_lost.insert(departure.client()).second)
+      AddLoss(departure, progress);
+    if (!is_lost || !departure.has_attempt()) return;
+    (*progress->add_crashes() = departure).clear_id();
+    CountCrash(departure, 1, progress);
   };
   progress->clear_departures();
   for (const ConfigDeparture& departure : name_space.RolloutProgress().departures()) decide(departure);
@@ -171,7 +212,22 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
     for (const ConfigDeparture& departure : totals.departures()) decide(departure);
   }
   departed_at_ = std::move(undecided);
-  DropOldLosses(named, progress);
+  progress->set_earlier_lost(progress->earlier_lost() + DropOldest(named, lost));
+  DropOldest(named, crashes);
+}
+
+void RolloutPilot::EnterStep(uint32_t step, ConfigRolloutProgress* progress) {
+  if (progress->step() != step) {
+    progress->set_step(step);
+    progress->clear_baked_ms();
+    progress->clear_clock_restarts();
+    progress->clear_waited_ms();
+    progress->clear_excused_ms();
+  }
+  if (std::exchange(step_, step) == step) return;
+  RestartClock(absl::Milliseconds(progress->baked_ms()));
+  waited_ = absl::Milliseconds(progress->waited_ms());
+  excused_ = absl::Milliseconds(progress->excused_ms());
 }
 
 void RolloutPilot::RestartClock(absl::Duration baked) {
@@ -201,6 +257,7 @@ void RolloutPilot::NoteReporters(const ConfigNamespace& name_space, ConfigRollou
   progress->clear_reporters();
   for (const auto& [member, totals] : name_space.totals) {
     if (totals.had_clients()) progress->set_had_clients(true);
+    if (totals.was_applied()) progress->set_was_applied(true);
     if (totals.selected() == 0 && totals.departures().empty()) continue;
     ConfigRolloutProgress::Reporter& reporter = *progress->add_reporters();
     reporter.set_member_id(member);
@@ -214,40 +271,27 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamesp
                                                               absl::Duration passed,
                                                               ConfigRolloutProgress* progress) {
   const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
-  if (progress->step() != rollout.step()) {
-    progress->set_step(rollout.step());
-    progress->clear_baked_ms();
-    progress->clear_clock_restarts();
-    progress->clear_concern();
-    progress->clear_concerned_group();
-  }
-  if (std::exchange(step_, rollout.step()) != rollout.step())
-    RestartClock(absl::Milliseconds(progress->baked_ms()));
   NoteReporters(name_space, progress);
   const RolloutVerdict& verdict = conditions.verdict;
-  if (verdict.kind == RolloutVerdict::kDoubt) RestartClock(absl::ZeroDuration());
-
-  v1::RolloutWait wait = WhyTheClockStands(name_space, sum, conditions.reaches_members);
+  v1::RolloutWait wait =
+      WhyTheClockStands(name_space, sum, conditions.reaches_members, progress->had_clients());
   const bool bakes = wait == v1::ROLLOUT_WAIT_UNSPECIFIED;
   const absl::Duration bake = absl::Seconds(name_space.bake_s);
-  const bool ticks = bakes || IsBetweenRuns(name_space, wait);
-  if (std::exchange(was_baking_, ticks) && ticks) baked_ = std::min(baked_ + passed, bake);
-  const bool is_baked = bakes && baked_ >= bake && verdict.kind == RolloutVerdict::kWell;
+  if (std::exchange(was_baking_, bakes) && bakes) baked_ = std::min(baked_ + passed, bake);
+  const bool is_baked = bakes && baked_ >= bake && verdict.kind <= RolloutVerdict::kAwaitsDeparture;
   if (bakes && baked_ >= bake && !is_baked) wait = v1::ROLLOUT_WAIT_EVIDENCE;
-  if (wait == v1::ROLLOUT_WAIT_EVIDENCE || verdict.kind == RolloutVerdict::kDoubt) {
-    progress->set_concern(verdict.why);
-    progress->set_concerned_group(verdict.group);
-  } else if (progress->wait() == v1::ROLLOUT_WAIT_EVIDENCE) {
-    progress->clear_concern();
-    progress->clear_concerned_group();
-  }
+  const bool is_concerned = wait == v1::ROLLOUT_WAIT_EVIDENCE || verdict.kind == RolloutVerdict::kHasTrouble;
+  progress->set_concern(is_concerned ? verdict.why : "");
+  progress->set_concerned_group(is_concerned ? verdict.group : 0);
   if (!is_baked) {
     unbaked_at_ = watched_;
     progress->clear_question();
   }
   if (is_baked && !MembersHaveAnswered(name_space, progress)) wait = v1::ROLLOUT_WAIT_MEMBER;
   if (is_baked && conditions.awaits_guard) wait = v1::ROLLOUT_WAIT_GUARD;
-  if (is_baked && AwaitsDepartures(name_space.guard, sum)) wait = v1::ROLLOUT_WAIT_DEPARTURE;
+  if (is_baked && (name_space.guard.lost_limit_is_implied() ? verdict.kind == RolloutVerdict::kAwaitsDeparture
+                                                            : AwaitsDepartures(name_space.guard, sum)))
+    wait = v1::ROLLOUT_WAIT_DEPARTURE;
   progress->set_baked_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(baked_)));
   progress->set_wait(wait);
 
@@ -257,14 +301,40 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamesp
                      !name_space.Fetchers().HasCanaries() &&
                      AnyMember(name_space, [](const auto& totals) { return totals.has_candidates(); });
   if (!skips && (!is_baked || wait != v1::ROLLOUT_WAIT_UNSPECIFIED)) return std::nullopt;
-  internal::ConfigRolloutMove promotion;
-  promotion.set_kind(internal::ConfigRolloutMove::PROMOTE);
-  promotion.set_id(rollout.id());
-  promotion.set_step(rollout.step());
-  promotion.set_author(kBakeAuthor);
+  internal::ConfigRolloutMove promotion =
+      MoveOf(name_space, internal::ConfigRolloutMove::PROMOTE, verdict.why);
   promotion.set_faults_seen(sum.faults());
   promotion.set_skips(skips);
   return promotion;
+}
+
+// Rule 7.
+std::optional<internal::ConfigRolloutMove> RolloutPilot::WatchDeadline(const ConfigNamespace& name_space,
+                                                                       const Conditions& conditions,
+                                                                       absl::Duration passed,
+                                                                       ConfigRolloutProgress* progress) {
+  const RolloutVerdict& verdict = conditions.verdict;
+  const bool may_wait =
+      verdict.kind == RolloutVerdict::kNeedsPerson && name_space.deadline_s == 0 && !name_space.repair;
+  progress->set_nears_deadline(!name_space.head.rollout().has_paused_by() && !may_wait);
+  if (progress->nears_deadline())
+    (!conditions.reaches_members && excused_ < kLongestExcuse ? excused_ : waited_) += passed;
+  progress->set_waited_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(waited_)));
+  progress->set_excused_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(excused_)));
+  if (!progress->nears_deadline() || waited_ < conditions.deadline) return std::nullopt;
+  const bool has_cause = verdict.kind != RolloutVerdict::kReady;
+  const std::string cause =
+      has_cause                                          ? verdict.why
+      : name_space.bake_s == 0                           ? "nobody promoted it"
+      : progress->wait() == v1::ROLLOUT_WAIT_MEMBER      ? "a member did not count its clients"
+      : progress->wait() == v1::ROLLOUT_WAIT_NOT_APPLIED ? "clients did not apply the release"
+                                                         : "its bake was delayed";
+  const std::string why = absl::StrCat("step ", name_space.head.rollout().step() + 1, " did not end within ",
+                                       absl::FormatDuration(conditions.deadline), ": ", cause);
+  if (name_space.repair)
+    return MoveOf(name_space, internal::ConfigRolloutMove::COMPLETE,
+                  "warning: the repair is unproven, because " + why);
+  return MoveOf(name_space, internal::ConfigRolloutMove::ABORT, why, has_cause ? verdict.group : 0);
 }
 
 }  // namespace cairn::server

@@ -1,5 +1,5 @@
-// The leader's work on one rollout: it decides which clients are lost, runs the step's clock, and says when
-// the next step is due.
+// The leader's work on one rollout: it decides which clients are lost, runs the step's clock and deadline,
+// and says when the step ends.
 //
 // The pilot reads only the totals in the store. So a new leader goes on from the stored progress, and waits
 // the full time again for each client that has left. Time without a leader does not count.
@@ -16,12 +16,15 @@
 #include "absl/time/time.h"
 #include "proto/internal/config.pb.h"
 #include "server/services/config/catalog.h"
-#include "server/services/config/rollout_verdict.h"
+#include "server/services/config/rollout/verdict.h"
 
 namespace cairn::server {
 
 // The author of the clock's promotions.
 inline constexpr char kBakeAuthor[] = "bake";
+// A leader of level 13 reads health only from counts that this build lacks, and would complete a bad release.
+// So for a bake of that level, a member reports this step, for which such a leader waits.
+inline constexpr uint32_t kStepThatHoldsOlderLeaders = UINT32_MAX;
 
 // True if the totals say nothing that the rollout would miss without them.
 bool SaysNothing(const internal::ConfigTotals& totals);
@@ -34,20 +37,22 @@ class RolloutPilot {
   struct Conditions {
     absl::Duration now;
     const RolloutVerdict& verdict;
-    bool reaches_members = true;  // The leader reaches all members whose totals say something.
-    bool awaits_guard = false;    // The guard has not judged `min_applied_percent` in this step yet.
+    bool reaches_members = true;   // The leader reaches all members whose totals say something.
+    absl::Duration deadline = {};  // zero: none
+    bool awaits_guard = false;     // The guard has not judged `min_applied_percent` in this step yet.
   };
   struct Decision {
-    std::optional<internal::ConfigRolloutProgress> progress;  // to be put into the log
-    std::optional<internal::ConfigRolloutMove> promotion;
+    std::optional<internal::ConfigRolloutProgress> progress = {};  // to be put into the log
+    std::optional<internal::ConfigRolloutMove> move = {};
   };
 
-  // Call it about once a second, while the guard holds.
+  // Call it about once a second.
   Decision Look(const ConfigNamespace& name_space, const Conditions& conditions);
 
  private:
   void DecideDepartures(const ConfigNamespace& name_space, const storage::RolloutSum& sum,
                         internal::ConfigRolloutProgress* progress);
+  void EnterStep(uint32_t step, internal::ConfigRolloutProgress* progress);
   void RestartClock(absl::Duration baked);
   bool AwaitsDepartures(const v1::RolloutGuard& guard, const storage::RolloutSum& sum) const;
   void NoteReporters(const ConfigNamespace& name_space, internal::ConfigRolloutProgress* progress);
@@ -55,6 +60,10 @@ class RolloutPilot {
                                                   const storage::RolloutSum& sum,
                                                   const Conditions& conditions, absl::Duration passed,
                                                   internal::ConfigRolloutProgress* progress);
+  std::optional<internal::ConfigRolloutMove> WatchDeadline(const ConfigNamespace& name_space,
+                                                           const Conditions& conditions,
+                                                           absl::Duration passed,
+                                                           internal::ConfigRolloutProgress* progress);
 
   std::optional<absl::Duration> last_look_;
   // The time that this leader has watched the rollout, without its own stalls. The times below are on this
@@ -63,7 +72,7 @@ class RolloutPilot {
   std::map<uint64_t, absl::Duration> departed_at_;  // by run
 
   std::optional<uint32_t> step_;
-  absl::Duration baked_;
+  absl::Duration baked_, waited_, excused_;
   absl::Duration unbaked_at_;  // the last look at which the step's time was not over
   absl::Duration settled_at_;  // Until then, clients may be on their way from one member to another.
   bool was_baking_ = false;

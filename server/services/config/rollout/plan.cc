@@ -1,4 +1,4 @@
-#include "server/services/config/rollout_plan.h"
+#include "server/services/config/rollout/plan.h"
 
 #include <algorithm>
 
@@ -27,6 +27,14 @@ bool LimitsUnhealthy(const v1::RolloutGuard& guard) {
   return guard.has_max_unhealthy() || guard.has_max_unhealthy_percent();
 }
 
+void DropMarks(v1::RolloutPlan* plan) {
+  if (!plan->has_guard()) return;
+  plan->mutable_guard()->clear_weighs_evidence();
+  plan->mutable_guard()->clear_names_canaries();
+  plan->mutable_guard()->clear_lost_limit_is_implied();
+  plan->mutable_guard()->clear_unhealthy_limit_is_implied();
+}
+
 void CompleteForBaking(v1::RolloutPlan* plan) {
   const auto add_step = [plan](double percent) { plan->add_steps()->add_selectors()->set_percent(percent); };
   if (plan->steps().empty()) {
@@ -38,6 +46,7 @@ void CompleteForBaking(v1::RolloutPlan* plan) {
   v1::RolloutGuard& guard = *plan->mutable_guard();
   if (!guard.has_max_rejected() && !guard.has_max_rejected_percent()) guard.set_max_rejected(0);
   guard.set_weighs_evidence(true);
+  guard.set_names_canaries(true);
   if (LimitsLost(guard)) return;
   guard.set_max_lost_percent(kImpliedPercent);
   guard.set_lost_limit_is_implied(true);
@@ -60,7 +69,13 @@ absl::Status CompletePlan(v1::RolloutPlan* plan) {
     return absl::InvalidArgumentError(
         absl::StrCat("a step bakes for at most 7 days, and not for ", plan->bake_s(), " seconds"));
   }
-  DropEvidence(plan);
+  if (plan->has_deadline_s() && (plan->deadline_s() <= std::max(plan->bake_s(), plan->guard().within_s()) ||
+                                 plan->deadline_s() > config_limits::kMaxDeadlineS))
+    return absl::InvalidArgumentError(
+        "a step's deadline must be longer than its bake and the guard's within_s, and at most 30 days");
+  if ((plan->repair() || plan->requires_restart()) && plan->bake_s() == 0)
+    return absl::InvalidArgumentError("repair and requires_restart need a bake");
+  DropMarks(plan);
   if (plan->bake_s() > 0) CompleteForBaking(plan);
   if (!plan->guard().service().empty() && !LimitsUnhealthy(plan->guard())) {
     plan->mutable_guard()->set_max_unhealthy_percent(kImpliedPercent);
@@ -72,15 +87,21 @@ absl::Status CompletePlan(v1::RolloutPlan* plan) {
   return status;
 }
 
-void DropEvidence(v1::RolloutPlan* plan) {
-  if (!plan->has_guard()) return;
-  plan->mutable_guard()->clear_weighs_evidence();
-  plan->mutable_guard()->clear_lost_limit_is_implied();
-  plan->mutable_guard()->clear_unhealthy_limit_is_implied();
+// Leaders of level 13 and of later builds judge a bake differently, so below level 14 it gets the limits of
+// level 12.
+void FitPlanToLevel(storage::Level level, v1::RolloutPlan* plan) {
+  if (level < (plan->bake_s() > 0 ? storage::Level::kCanaries : storage::Level::kFairGuards)) DropMarks(plan);
+  if (level < storage::Level::kCanaries) plan->clear_repair();
+}
+
+absl::Duration DeadlineOf(const ConfigNamespace& rollout) {
+  if (rollout.deadline_s > 0 || !rollout.guard.names_canaries()) return absl::Seconds(rollout.deadline_s);
+  return absl::Seconds(std::max(3 * rollout.bake_s, rollout.guard.within_s())) + absl::Minutes(10);
 }
 
 bool NeedsBakingLevel(const v1::RolloutPlan& plan) {
-  return plan.bake_s() > 0 || LimitsLost(plan.guard()) || !plan.guard().service().empty();
+  return plan.bake_s() > 0 || plan.has_deadline_s() || LimitsLost(plan.guard()) ||
+         !plan.guard().service().empty();
 }
 
 }  // namespace cairn::server

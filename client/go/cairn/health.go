@@ -1,0 +1,67 @@
+package cairn
+
+import (
+	"sync"
+
+	api "cairn.dev/api/v1"
+	"google.golang.org/protobuf/proto"
+)
+
+// NeedsRestart is what Apply returns to accept a configuration that the program uses only after a restart.
+// Operators see why, which should name the keys.
+func NeedsRestart(why string) error { return restartError(why) }
+
+type restartError string
+
+func (e restartError) Error() string { return "needs a restart: " + string(e) }
+
+// SetUnhealthy says that the program does not work at present. That holds the step of a rollout which has reached one
+// of the client's configurations, until SetHealthy. Operators see why.
+func (c *Client) SetUnhealthy(why string) { c.health.set(healthState{true, why}) }
+
+// SetHealthy takes back SetUnhealthy.
+func (c *Client) SetHealthy() { c.health.set(healthState{}) }
+
+type healthState struct {
+	isUnhealthy bool
+	why         string
+}
+
+// addTo returns the report with this health. The secrets are those of config.
+func (h healthState) addTo(verdict *api.ReportConfigRequest, config *Config) *api.ReportConfigRequest {
+	if !h.isUnhealthy {
+		return verdict
+	}
+	report := proto.Clone(verdict).(*api.ReportConfigRequest)
+	report.Unhealthy = proto.Bool(true)
+	if !report.Rejected {
+		report.Reason = plainText(config.withoutSecrets(h.why), maxNoteBytes)
+	}
+	return report
+}
+
+// programHealth is healthy in its zero value.
+type programHealth struct {
+	mutex   sync.Mutex
+	state   healthState
+	changed chan struct{} // is closed at the next change; nil while nobody waits
+}
+
+func (h *programHealth) set(state healthState) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	if state != h.state && h.changed != nil {
+		close(h.changed)
+		h.changed = nil
+	}
+	h.state = state
+}
+
+func (h *programHealth) latest() (healthState, <-chan struct{}) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	if h.changed == nil {
+		h.changed = make(chan struct{})
+	}
+	return h.state, h.changed
+}

@@ -1,0 +1,38 @@
+// Adds up the members' counts for each namespace, and chooses the canaries: rules 1 and 2 of
+// docs/rollouts.md.
+//
+// Thread safety: pure functions.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_CANARIES_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_CANARIES_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "server/services/config/catalog.h"
+
+namespace cairn::server {
+
+// One namespace at all members.
+struct RolloutGroup {
+  // False while the steps pass the namespace over: no selector matches, or its only client waits in the pool.
+  bool IsReached() const { return memory.had_canary() || (counts.clients() > 1 && memory.share() > 0); }
+  // The step's share of the size. A namespace in which no run lasts has no place.
+  uint32_t Places(uint64_t share) const;
+
+  internal::ConfigRunCounts counts;
+  internal::ConfigRunMemory memory;
+  bool needs_refill = false;
+};
+using RolloutGroups = std::map<uint64_t, RolloutGroup>;
+
+// The memory includes what these counts show.
+RolloutGroups SumGroups(const std::vector<const internal::ConfigTotals*>& all_totals);
+// The counts must be those of the stored canaries. Returns nothing if the record stays as it is.
+std::optional<internal::ConfigCanaries> ChooseCanaries(const ConfigNamespace& rollout,
+                                                       const RolloutGroups& groups);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_CANARIES_H_

@@ -1,0 +1,247 @@
+#include "server/services/config/rollout/desk.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "server/services/config/limits.h"
+#include "server/services/config/rollout/plan.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr absl::Duration kLookInterval = absl::Seconds(1);
+// By then, the clients of a member that is gone have reported to others.
+constexpr absl::Duration kClientsComeBack = absl::Seconds(5);
+
+}  // namespace
+
+RolloutDesk::RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, Clients clients,
+                         int64_t started_ms, HasOverdueInstances has_overdue, ProposeConfigCommand propose,
+                         TakeBack take_back)
+    : kernel_(kernel),
+      catalog_(catalog),
+      clients_(clients),
+      started_ms_(started_ms),
+      has_overdue_(std::move(has_overdue)),
+      propose_(std::move(propose)),
+      take_back_(std::move(take_back)) {}
+
+void RolloutDesk::OnChanged() {
+  if (timer_ != nullptr || std::ranges::none_of(catalog_.namespaces(),
+                                                [](const auto& entry) { return entry.second.rolling_out(); }))
+    return;
+  led_term_ = LedTerm();
+  timer_ = kernel_.loop().After(kLookInterval, [this] { Look(); });
+}
+
+void RolloutDesk::Look() {
+  timer_.reset();
+  if (!paused_) clients_.runs.ForgetEnded(catalog_);
+  if (led_term_ != LedTerm()) reached_at_.clear();
+  std::erase_if(led_, [this](const auto& entry) {
+    return entry.second.term != LedTerm() || catalog_.FindRollout(entry.first, entry.second.id) == nullptr;
+  });
+  for (const auto& [name, rollout] : catalog_.namespaces()) {
+    if (paused_ || !rollout.rolling_out()) continue;
+    std::optional<internal::ConfigTotals> totals = Count(rollout);
+    // The leader's notes and its own totals take turns, so that it too writes only one entry a second.
+    const bool takes_turns = LedTerm() != 0 && rollout.guard.names_canaries();
+    if (totals.has_value() && !takes_turns) Propose(rollout, *std::exchange(totals, std::nullopt));
+    if (LedTerm() == 0) continue;
+    Led& led = Lead(rollout);
+    led.owes_totals = Judge(rollout, led) && totals.has_value();
+    if (totals.has_value() && !led.owes_totals) Propose(rollout, *std::move(totals));
+  }
+  led_term_ = LedTerm();
+  OnChanged();
+}
+
+void RolloutDesk::Propose(const ConfigNamespace& rollout, internal::ConfigTotals totals) const {
+  internal::ConfigCommand command;
+  command.set_namespace_(rollout.name);
+  totals.set_rollout(rollout.head.rollout().id());
+  *command.mutable_totals() = std::move(totals);
+  propose_(std::move(command));
+}
+
+std::optional<internal::ConfigTotals> RolloutDesk::Count(const ConfigNamespace& rollout) {
+  internal::ConfigTotals totals;
+  totals.set_rollout(rollout.head.rollout().id());
+  totals.set_member_id(kernel_.self().value());
+  std::vector<RolloutClient> clients = clients_.watches.ClientsOf(rollout);
+  TakeBackElsewhere(rollout, clients);
+  if (HasLevel(storage::Level::kFairGuards)) clients_.fetchers.Count(rollout, clients, totals);
+  clients_.runs.Count(rollout, clients, /*counts_losses=*/HasLevel(storage::Level::kSafeDefaults), totals);
+  if (rollout.bake_s > 0) {
+    totals.set_step(rollout.has_rules_of_level_13 ? kStepThatHoldsOlderLeaders
+                                                  : rollout.head.rollout().step());
+    totals.set_started_ms(started_ms_);
+    totals.set_answer(rollout.RolloutProgress().question());
+  }
+  // Compare with the log, because an earlier proposal may have been lost.
+  const auto known = rollout.totals.find(totals.member_id());
+  const bool is_known = known == rollout.totals.end()
+                            ? SaysNothing(totals) && !totals.had_clients() && !rollout.guard.names_canaries()
+                            : known->second.SerializeAsString() == totals.SerializeAsString();
+  return is_known ? std::nullopt : std::optional(std::move(totals));
+}
+
+// Another member remembers a client that rejected the target there or left without a report, until it hears
+// better.
+void RolloutDesk::TakeBackElsewhere(const ConfigNamespace& rollout,
+                                    const std::vector<RolloutClient>& clients) const {
+  for (const auto& [member, totals] : rollout.totals) {
+    const std::set<uint64_t> rejected(totals.rejected_by().begin(), totals.rejected_by().end());
+    std::set<uint64_t> left(totals.gone_by().begin(), totals.gone_by().end());
+    left.insert(totals.leaving().begin(), totals.leaving().end());
+    if (raft::NodeId(member) == kernel_.self() || (rejected.empty() && left.empty())) continue;
+    size_t told = 0;
+    for (const RolloutClient& client : clients) {
+      const bool has_applied = client.has_target && client.state == v1::CONFIG_CLIENT_STATE_APPLIED;
+      if (!left.contains(client.client) && !(has_applied && rejected.contains(client.client))) continue;
+      if (++told > config_limits::kTakenBackAtOnce) break;
+      ClientReport back{std::optional<std::string>(client.user), {}};
+      back.request.set_namespace_(client.name_space);
+      back.request.set_client_id(client.identity.id);
+      if (has_applied) back.request.set_version(std::string(client.version));
+      take_back_(raft::NodeId(member), back);
+    }
+  }
+}
+
+RolloutDesk::Led& RolloutDesk::Lead(const ConfigNamespace& rollout) {
+  const uint32_t step = rollout.head.rollout().step();
+  Led& led = led_.try_emplace(rollout.name, Led{rollout.head.rollout().id(), LedTerm()}).first->second;
+  if (std::exchange(led.step, step) == step) return led;
+  const auto clock = rollout.totals.find(0);
+  const bool is_noted = clock != rollout.totals.end() && clock->second.step() == step;
+  led.since = kernel_.loop().Now();
+  led.was_taken_over = led_term_ != led.term;
+  led.before = led.noted = absl::Milliseconds(is_noted ? clock->second.elapsed_ms() : 0);
+  led.is_judged = is_noted && clock->second.judged();
+  return led;
+}
+
+bool RolloutDesk::GatherTotals(RolloutFacts& facts) {
+  const ConfigNamespace& rollout = facts.rollout;
+  const KernelStatus status = kernel_.GetStatus();
+  const auto has_counted = [&rollout](uint64_t member) {
+    const auto said = rollout.totals.find(member);
+    return said != rollout.totals.end() && said->second.started_ms() != 0 &&
+           said->second.step() == rollout.head.rollout().step() &&
+           said->second.names_seen() == rollout.canaries.serial();
+  };
+  std::vector<raft::NodeId> connected = status.connected;
+  facts.has_fresh_counts = true;
+  facts.hears_all_members = has_counted(kernel_.self().value());
+  for (const raft::PeerStatus& peer : status.peers) {
+    if (!peer.active) std::erase(connected, peer.id);  // The connections of a frozen member stay open.
+    facts.hears_all_members = facts.hears_all_members && has_counted(peer.id.value());
+  }
+  bool reaches_members = true;
+  for (const auto& [member, said] : rollout.totals) {
+    const raft::NodeId id(member);
+    // A member in quarantine has sent its clients away, and cannot correct its totals.
+    const bool is_reached = member == 0 || id == kernel_.self() ||
+                            (std::ranges::count(connected, id) > 0 && !IsInQuarantine(kernel_.store(), id));
+    absl::Duration& reached_at = reached_at_.try_emplace(member, facts.now).first->second;
+    if (is_reached) reached_at = facts.now;
+    const bool counts = facts.now - reached_at < kClientsComeBack;
+    if (counts) facts.totals.push_back(&said);
+    if (member == 0 || SaysNothing(said)) continue;
+    reaches_members = reaches_members && facts.now - reached_at < kLookInterval / 2;
+    facts.has_fresh_counts = facts.has_fresh_counts && has_counted(member);
+    internal::ConfigTotals none;
+    none.set_member_id(member);
+    if (!counts) Propose(rollout, std::move(none));
+  }
+  return reaches_members;
+}
+
+bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
+  const absl::Duration now = kernel_.loop().Now(), age = led.before + now - led.since;
+  RolloutFacts facts{rollout, led.timers, now, now - led.since};
+  const bool has_settled = !led.was_taken_over || now - led.since >= kClientsComeBack;
+  const bool reaches_members = GatherTotals(facts) && has_settled;
+  if (!reaches_members) led.missed_member_at = now;
+  facts.has_fresh_counts = facts.has_fresh_counts && reaches_members;
+  facts.may_lack_clients = now - led.missed_member_at < config_limits::kTakenForLost;
+  facts.has_overdue_instances = has_overdue_ && has_overdue_(rollout.guard);
+  // `min_applied_percent` is judged once in a step. It waits for clients that have just left, which may come
+  // back.
+  const bool is_leaving =
+      std::ranges::any_of(facts.totals, [](const auto* said) { return !said->leaving().empty(); });
+  const bool awaits_guard = rollout.guard.min_applied_percent() > 0 && !led.is_judged;
+  if (awaits_guard && has_settled &&
+      age >= absl::Seconds(rollout.guard.within_s()) +
+                 (is_leaving ? config_limits::kTakenForGone : absl::ZeroDuration()))
+    facts.step_over = led.step;
+  RolloutVerdict verdict = JudgeRollout(facts);
+  led.timers = std::move(verdict.timers);
+  if (verdict.kind != RolloutVerdict::kAborts && rollout.guard.min_applied_percent() > 0) {
+    led.is_judged = led.is_judged || facts.step_over.has_value();
+    NoteClock(rollout, age, led);
+  }
+  RolloutPilot::Decision decision = led.pilot.Look(
+      rollout, {now, verdict, reaches_members,
+                HasLevel(storage::Level::kCanaries) ? DeadlineOf(rollout) : absl::ZeroDuration(),
+                awaits_guard && !led.is_judged});
+  if (decision.move.has_value()) {
+    MoveIfLeading(rollout, *std::move(decision.move));
+    return false;
+  }
+  if (led.owes_totals || !HasLevel(storage::Level::kSafeDefaults) ||
+      (!verdict.canaries.has_value() && !decision.progress.has_value()))
+    return false;
+  internal::ConfigCommand command;
+  command.set_namespace_(rollout.name);
+  // Free places can change at each look, so they must not crowd out the progress.
+  const bool adds_names =
+      verdict.canaries.has_value() &&
+      (!rollout.HasNamedStep() || verdict.canaries->names_size() > rollout.canaries.names_size());
+  led.wrote_canaries =
+      verdict.canaries.has_value() && (adds_names || !decision.progress.has_value() || !led.wrote_canaries);
+  if (led.wrote_canaries) {
+    *command.mutable_canaries() = *std::move(verdict.canaries);
+  } else if (decision.progress.has_value()) {
+    command.mutable_totals()->set_rollout(led.id);
+    *command.mutable_totals()->mutable_progress() = *std::move(decision.progress);
+  }
+  propose_(std::move(command));
+  return true;
+}
+
+void RolloutDesk::NoteClock(const ConfigNamespace& rollout, absl::Duration age, Led& led) const {
+  const auto noted = rollout.totals.find(0);
+  const bool is_final =
+      noted != rollout.totals.end() && noted->second.step() == led.step && noted->second.judged();
+  if (led.is_judged ? is_final : age < led.noted + absl::Seconds(2)) return;
+  led.noted = age;
+  internal::ConfigTotals clock;
+  clock.set_step(rollout.head.rollout().step());
+  clock.set_elapsed_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(age)));
+  clock.set_judged(led.is_judged);
+  Propose(rollout, std::move(clock));
+}
+
+// A leader that has stalled may have been replaced without knowing it. So its verdict counts only if a quorum
+// still follows it, and the rollout is where it was.
+void RolloutDesk::MoveIfLeading(const ConfigNamespace& rollout, internal::ConfigRolloutMove move) {
+  kernel_.LinearizableBarrier(
+      kernel_.own(), lifetime_.Guard([this, name = rollout.name, term = LedTerm(),
+                                      move = std::move(move)](ClientError error) mutable {
+        const ConfigNamespace* now = catalog_.FindRollout(name, move.id());
+        if (error != ClientError::kOk || LedTerm() != term || now == nullptr ||
+            now->head.rollout().step() != move.step())
+          return;
+        if (move.kind() == internal::ConfigRolloutMove::ABORT && !std::exchange(led_[name].is_aborting, true))
+          ++aborts_;
+        internal::ConfigCommand command;
+        command.set_namespace_(name);
+        *command.mutable_move_rollout() = std::move(move);
+        propose_(std::move(command));
+      }));
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,481 @@
+#include "server/services/config/rollout/runs.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "server/services/config/limits.h"
+
+namespace cairn::server {
+namespace {
+
+using Fate = RolloutRun::Fate;
+using config_limits::kGoneNamed;
+using storage::config_limits::kIdsKept;
+
+// A shorter failure of an instance may be an outage of something else. Eureka's client also reports DOWN for
+// a few seconds before it deregisters.
+constexpr absl::Duration kShortFailure = absl::Seconds(15);
+constexpr uint32_t kFailuresOfFlapping = 3;
+
+template <typename List>
+bool HasRoom(const List& list, size_t limit) {
+  return static_cast<size_t>(list.size()) < limit;
+}
+
+// Lists the client for the leader's next choice, if a percentage could select it.
+void AddShare(const ConfigNamespace& rollout, const RolloutClient& client, const RolloutRun& run,
+              absl::Duration began_at, absl::Duration now, internal::ConfigRunCounts& counts) {
+  const internal::ConfigRolloutRecord& record = rollout.head.rollout();
+  const uint32_t share = rollout.selection->ShareOf(record.step(), client.identity);
+  counts.set_shares(counts.shares() + share);
+  if (share == 0 || client.is_selected) return;
+  // A step's canaries follow the hash, so that they agree in all namespaces. A further one is the newest
+  // client.
+  constexpr int64_t kYearS = int64_t{366} * 86'400;
+  const int64_t age_s =
+      run.is_start ? std::clamp(absl::ToInt64Seconds(began_at - run.opened_at), -kYearS, kYearS) : kYearS;
+  const uint32_t drawn =
+      RolloutSelection::DrawOf(record.id(), client.identity) * RolloutSelection::kAll / share;
+  internal::ConfigRunCounts::Candidate& candidate = *counts.add_candidates();
+  candidate.set_name(CanaryName(counts.group(), client.identity.id));
+  candidate.set_order(run.Order(rollout.HasNamedStep() ? static_cast<uint32_t>(age_s + kYearS) : drawn, now));
+}
+
+}  // namespace
+
+// One call of Count().
+class RolloutRuns::Tally {
+ public:
+  Tally(RolloutRuns& owner, const ConfigNamespace& rollout, bool counts_losses,
+        internal::ConfigTotals& totals)
+      : owner_(owner), rollout_(rollout), counts_losses_(counts_losses), totals_(totals) {
+    for (const auto& [member, said] : rollout.totals) {
+      for (const auto& counts : said.namespaces()) starts_[counts.group()] += counts.started();
+      if (member == totals.member_id())
+        continue;  // Its own answers are outdated if the run has left it since.
+      elsewhere_.insert(said.returned().begin(), said.returned().end());
+      const internal::ConfigRolloutProgress& progress = said.progress();
+      for (const auto* list :
+           {&said.departures(), &progress.departures(), &progress.lost(), &progress.crashes()}) {
+        for (const internal::ConfigDeparture& one : *list) missed_.insert({one.run(), one.second_run()});
+      }
+    }
+  }
+
+  void CountAll(const std::vector<RolloutClient>& clients) {
+    ++state_.counts;
+    for (const RolloutClient& client : clients) CountPresent(client);
+    state_.runs = state_.rejections = 0;
+    for (auto next = state_.clients.begin(); next != state_.clients.end();)
+      next = CountRecord(next->first, next->second) ? std::next(next) : state_.clients.erase(next);
+    ListRejections();
+    if (!counts_losses_) return;
+    for (const uint64_t run : missed_) {
+      if (returned_.contains(run) || owner_.closed_.contains(run)) totals_.add_returned(run);
+    }
+    totals_.set_lost_selected(static_cast<uint32_t>(lost_selected_.size()));
+    if (rollout_.bake_s > 0) totals_.set_had_clients(state_.had_clients);
+    for (auto& [group, counts] : instances_) {
+      counts.set_group(group);
+      totals_.add_groups()->Swap(&counts);
+    }
+    if (names_canaries_) ListNamespaces();
+  }
+
+ private:
+  internal::ConfigRunCounts& GroupOf(uint64_t group) {
+    groups_[group].set_group(group);
+    return groups_[group];
+  }
+  void NoteSelected(uint64_t client) {
+    if (sum_.IsLost(client)) lost_selected_.insert(client);
+  }
+
+  void CountPresent(const RolloutClient& client) {
+    if (missed_.contains(client.run)) returned_.insert(client.run);
+    if (!client.is_selected && !names_canaries_) {
+      if (counts_losses_ && rollout_.bake_s > 0 && rollout_.selection->IsCandidate(step_, client.identity))
+        has_candidates_ = true;
+      if (const auto known = state_.clients.find(client.client); known != state_.clients.end())
+        known->second.left_silently.reset();
+      return;
+    }
+    auto [record, run] = owner_.Follow(rollout_, client);
+    run.counted = state_.counts;
+    if (const auto moved = sum_.departures().find(client.run);
+        moved != sum_.departures().end() && !run.is_start)
+      run.TakeOver(moved->second, client.opened_at);
+    // Two processes with one id are one client.
+    if (std::exchange(record.counted, state_.counts) == state_.counts) return;
+    const bool has_applied =
+        client.has_target && (record.applied.has_value() || client.state == v1::CONFIG_CLIENT_STATE_APPLIED);
+    const bool rejects =
+        client.has_target && !has_applied && client.state == v1::CONFIG_CLIENT_STATE_REJECTED;
+    if (names_canaries_) CountRun(client, record, run, rejects);
+    if (!client.is_selected) return;
+    NoteSelected(client.client);
+    // A host that hangs or loses power closes no connection.
+    const bool is_unanswered = client.is_silent || (client.identity.has_run_id && !has_applied && !rejects);
+    if (counts_losses_ && rollout_.bake_s > 0 && is_unanswered &&
+        !(names_canaries_ && run.was_unhealthy_before))
+      totals_.set_unanswered(totals_.unanswered() + 1);
+    if (rejects && !record.rejection.has_value()) rejections_.emplace(client.key, client.reason);
+    // A client that is back, and has said nothing else, still rejects the target.
+    if (rejects || record.rejection.has_value()) return;
+    totals_.set_selected(totals_.selected() + 1);
+    totals_.set_applied(totals_.applied() + has_applied);
+  }
+
+  void CountRun(const RolloutClient& client, const Client& record, const RolloutRun& run, bool rejects) {
+    internal::ConfigRunCounts& counts = GroupOf(record.group);
+    AddShare(rollout_, client, run, state_.began_at, now_, counts);
+    if (client.is_selected && !rollout_.selection->SelectsAll(step_) &&
+        HasRoom(totals_.canaries(), config_limits::kCanariesShown)) {
+      v1::RolloutCanary& shown = *totals_.add_canaries();
+      shown.set_namespace_(client.name_space);
+      shown.set_id(client.identity.id);
+    }
+    if (!rejects) return CountCanary(record, run, !judges_crashes_ && sum_.IsLost(client.client));
+    counts.set_clients(counts.clients() + 1);
+    counts.set_rejecting(counts.rejecting() + 1);
+  }
+
+  void CountCanary(const Client& record, const RolloutRun& run, bool is_forgiven) {
+    internal::ConfigRunCounts& counts = GroupOf(record.group);
+    const uint32_t unhealthy = counts.unhealthy();
+    run.Count(rollout_.bake_s, now_, is_forgiven, counts);
+    if (counts.unhealthy() > unhealthy && record.may_be_named && HasRoom(counts.unhealthy_ids(), kIdsKept))
+      counts.add_unhealthy_ids(record.id);
+  }
+
+  // Returns false if the record is no longer needed.
+  bool CountRecord(uint64_t client, Client& record) {
+    const bool is_present = record.counted == state_.counts;
+    for (auto next = record.runs.begin(); next != record.runs.end();) {
+      const bool keeps =
+          next->second.counted == state_.counts || FollowAbsent(client, record, next->first, next->second);
+      next = keeps ? std::next(next) : record.runs.erase(next);
+    }
+    state_.runs += record.runs.size();
+    if (names_canaries_ && !is_present) CountMissing(record);
+    if (counts_losses_) CountInstance(record);
+    if (record.rejection.has_value()) {
+      ++state_.rejections;
+      rejections_.insert(*record.rejection);
+      NoteSelected(client);
+    }
+    if (record.left_silently.has_value() && record.left_silently->first == step_ && !is_present) {
+      const bool is_gone = now_ - record.left_silently->second >= config_limits::kTakenForGone;
+      auto& names = *(is_gone ? totals_.mutable_gone_by() : totals_.mutable_leaving());
+      if (HasRoom(names, kGoneNamed)) names.Add(client);
+      if (is_gone) NoteSelected(client);
+      totals_.set_gone(totals_.gone() + is_gone);
+      totals_.set_selected(totals_.selected() + is_gone);
+    }
+    return !record.runs.empty() || record.rejection.has_value() ||
+           (record.had_target_at.has_value() && state_.clients.size() <= config_limits::kRunsRemembered);
+  }
+
+  // Returns false if the run can be forgotten.
+  bool FollowAbsent(uint64_t client, Client& record, uint64_t hash, RolloutRun& run) {
+    if (run.only_fetches && !run.ended_at.has_value()) EndFetcher(record, run);
+    if (!run.ended_at.has_value())
+      return !run.only_fetches && now_ - run.seen_at < 2 * config_limits::kTakenForLost;
+    const bool is_back = elsewhere_.contains(hash) || (run.fate == Fate::kCrashed && names_canaries_ &&
+                                                       !run.only_fetches && !sum_.HasCrashed(hash));
+    if (is_back || (run.fate == Fate::kUndecided && owner_.closed_.contains(hash))) {
+      record.instance = {};
+      run.fate = Fate::kClosed;
+      if (is_back) return false;
+    }
+    if (run.fate == Fate::kUndecided) ListDeparture(client, record, hash, run);
+    if (run.fate != Fate::kClosed && run.is_silent && judges_crashes_) {
+      run.starts_at_hang = std::min(run.starts_at_hang.value_or(UINT32_MAX), starts_[record.group]);
+      run.is_silent = starts_[record.group] <= *run.starts_at_hang;
+      if (run.is_silent) return true;
+    }
+    run.is_silent = false;
+    return run.fate == Fate::kUndecided || (names_canaries_ && now_ < run.missed_until);
+  }
+
+  // A fetcher has ended if its instance has expired or gone. Otherwise another member judges it now, or it
+  // watches.
+  void EndFetcher(Client& record, RolloutRun& run) {
+    const std::optional<InstanceHealth> instance = owner_.InstanceOf(rollout_.guard, record.id);
+    if (instance.has_value() && !instance->is_silent) return;
+    const bool has_died = instance.has_value() || (run.health == RolloutRun::Health::kUnhealthy &&
+                                                   now_ - run.health_since > kShortFailure);
+    run.End(rollout_.bake_s, now_);
+    run.fate = has_died ? Fate::kCrashed : Fate::kClosed;
+    internal::ConfigRunCounts& ended = state_.ended[record.group];
+    ended.set_dead_fetchers(ended.dead_fetchers() + has_died);
+    if (!has_died) record.instance = {.was_healthy = record.instance.was_healthy};
+  }
+
+  void ListDeparture(uint64_t client, const Client& record, uint64_t hash, RolloutRun& run) {
+    internal::ConfigDeparture departure;
+    departure.set_client(client);
+    departure.set_run(hash);
+    if (record.may_be_named && HasRoom(totals_.departures(), kIdsKept)) departure.set_id(record.id);
+    if (names_canaries_) {
+      departure.set_group(record.group);
+      departure.set_attempt(run.attempt);
+      const absl::Duration healthy = std::max(run.HealthyOnTargetFor(*run.ended_at), absl::ZeroDuration());
+      if (!run.was_unhealthy_before && (!run.is_booting || healthy > absl::ZeroDuration()))
+        departure.set_well_s(static_cast<uint32_t>(absl::ToInt64Seconds(healthy)));
+    }
+    if (sum_.IsCounted(departure) || !counts_losses_) {
+      run.fate = Fate::kCrashed;
+    } else if (HasRoom(totals_.departures(), kGoneNamed)) {
+      *totals_.add_departures() = std::move(departure);
+    }
+  }
+
+  // Without the runs that have left, a restart loop would look healthy whenever its programs are down.
+  void CountMissing(const Client& record) {
+    bool has_left = false;
+    for (const auto& [hash, run] : record.runs) {
+      if (!run.ended_at.has_value()) continue;
+      if (run.is_silent) return CountCanary(record, run, /*is_forgiven=*/false);
+      has_left = has_left || (!run.needs_restart && (judges_crashes_ || run.fate == Fate::kClosed));
+    }
+    if (has_left) GroupOf(record.group).set_left(GroupOf(record.group).left() + 1);
+  }
+
+  void CountInstance(Client& record) {
+    Client::Instance& known = record.instance;
+    if (!known.was_healthy || !instance_ids_.insert(record.id).second) return;
+    const std::optional<InstanceHealth> health = owner_.InstanceOf(rollout_.guard, record.id);
+    if (rollout_.guard.unhealthy_limit_is_implied() && rollout_.bake_s == 0)
+      CountLastingFailure(record, health);
+    // A successor with the same id may begin as critical, as Consul's instances do.
+    if (!health.has_value() || health->create_revision != known.revision) return known.revision.reset();
+    totals_.set_instances(totals_.instances() + 1);
+    if (!health->has_failed) return;
+    totals_.set_unhealthy(totals_.unhealthy() + 1);
+    if (HasRoom(totals_.unhealthy_by(), kGoneNamed)) totals_.add_unhealthy_by(ConfigClientHash(record.id));
+    if (record.may_be_named && HasRoom(totals_.unhealthy_ids(), kIdsKept))
+      totals_.add_unhealthy_ids(record.id);
+  }
+
+  // The registry removes a failed instance after a while. It then still counts as failed.
+  void CountLastingFailure(Client& record, const std::optional<InstanceHealth>& health) {
+    Client::Instance& known = record.instance;
+    if (health.has_value() && !health->has_failed) known.failed_at.reset();
+    if (now_ - known.last_failed_at > absl::Minutes(1)) known.failures = 0;
+    if (health.has_value() && health->has_failed) {
+      known.failures += !known.failed_at.has_value();
+      known.failed_at = known.failed_at.value_or(now_);
+      known.last_failed_at = now_;
+    }
+    if (!health.has_value() && !known.failed_at.has_value()) return;
+    const bool lasts =
+        now_ - known.failed_at.value_or(now_) > kShortFailure + health.value_or(InstanceHealth()).recheck;
+    internal::ConfigGroupCounts& counts = instances_[record.group];
+    counts.set_instances(counts.instances() + 1);
+    counts.set_critical(counts.critical() + (lasts || known.failures >= kFailuresOfFlapping));
+  }
+
+  void ListRejections() {
+    totals_.set_rejected(static_cast<uint32_t>(rejections_.size()));
+    totals_.set_selected(totals_.selected() + totals_.rejected());
+    if (has_candidates_ && totals_.selected() == 0) totals_.set_has_candidates(true);
+    for (const auto& [key, reason] : rejections_) {
+      if (!HasRoom(totals_.rejected_by(), config_limits::kRejectionsRemembered)) break;
+      totals_.add_rejected_by(ConfigClientHash(key));
+      const size_t end = key.find('\0');
+      const std::string from = key.substr(0, std::min(end, key.find(' ')));
+      if (HasRoom(totals_.rejections(), 3))
+        totals_.add_rejections(
+            absl::StrCat(key.substr(end + 1), from == rollout_.name ? "" : " of " + from, ": ", reason));
+    }
+  }
+
+  void ListNamespaces() {
+    totals_.set_names_seen(rollout_.canaries.serial());
+    totals_.set_was_applied(state_.was_applied);
+    for (const auto& [group, ended] : state_.ended) GroupOf(group).MergeFrom(ended);
+    const size_t each = rollout_.HasNamedStep()
+                            ? 1
+                            : std::clamp<size_t>(kGoneNamed / std::max<size_t>(groups_.size(), 1), 1,
+                                                 config_limits::kHashFrom / 2);
+    for (auto& [group, counts] : groups_) {
+      auto& candidates = *counts.mutable_candidates();
+      const int kept =
+          HasRoom(totals_.namespaces(), kGoneNamed) ? std::min(candidates.size(), static_cast<int>(each)) : 0;
+      std::partial_sort(candidates.pointer_begin(), candidates.pointer_begin() + kept,
+                        candidates.pointer_end(),
+                        [](const auto* a, const auto* b) { return a->order() < b->order(); });
+      candidates.DeleteSubrange(kept, candidates.size() - kept);
+      totals_.add_namespaces()->Swap(&counts);
+    }
+  }
+
+  RolloutRuns& owner_;
+  const ConfigNamespace& rollout_;
+  const bool counts_losses_;
+  internal::ConfigTotals& totals_;
+  Rollout& state_ = owner_.Of(rollout_);
+  const absl::Duration now_ = owner_.loop_.Now();
+  const uint32_t step_ = rollout_.head.rollout().step();
+  const bool names_canaries_ = rollout_.guard.names_canaries(),
+             judges_crashes_ = rollout_.guard.lost_limit_is_implied();
+  const storage::RolloutSum sum_ = rollout_.RolloutTotals();
+  bool has_candidates_ = false;
+  std::set<uint64_t> missed_, returned_, elsewhere_, lost_selected_;
+  absl::flat_hash_set<std::string> instance_ids_;
+  std::map<std::string, std::string> rejections_;  // by key
+  std::map<uint64_t, uint32_t> starts_;            // by group, at all members
+  std::map<uint64_t, internal::ConfigRunCounts> groups_;
+  std::map<uint64_t, internal::ConfigGroupCounts> instances_;
+};
+
+void RolloutRuns::Count(const ConfigNamespace& rollout, const std::vector<RolloutClient>& clients,
+                        bool counts_losses, internal::ConfigTotals& totals) {
+  Tally(*this, rollout, counts_losses, totals).CountAll(clients);
+}
+
+internal::ConfigRunCounts RolloutRuns::CountAlone(const ConfigNamespace& rollout,
+                                                  const RolloutClient& client) {
+  Rollout& state = Of(rollout);
+  RolloutRun run{client.opened_at, client.is_start, !client.is_start, client.only_fetches};
+  run.Observe(rollout, client, InstanceOf(rollout.guard, client.instance_id), loop_.Now());
+  internal::ConfigRunCounts counts;
+  counts.set_group(ConfigGroupHash(client.name_space));
+  run.Count(rollout.bake_s, loop_.Now(), /*is_forgiven=*/false, counts);
+  AddShare(rollout, client, run, state.began_at, loop_.Now(), counts);
+  state.had_clients = state.had_clients || counts.shares() > 0;
+  return counts;
+}
+
+RolloutRuns::Rollout& RolloutRuns::Of(const ConfigNamespace& rollout) {
+  const internal::ConfigRolloutRecord& record = rollout.head.rollout();
+  if (const auto known = rollouts_.find(record.id()); known != rollouts_.end()) return known->second;
+  return rollouts_[record.id()] = {{rollout.name, record.target()}, loop_.Now()};
+}
+
+std::pair<RolloutRuns::Client&, RolloutRun&> RolloutRuns::Follow(const ConfigNamespace& rollout,
+                                                                 const RolloutClient& client) {
+  const absl::Duration now = loop_.Now();
+  Rollout& state = Of(rollout);
+  Client& record = state.clients[client.client];
+  if (record.id != client.instance_id) record.instance = {};
+  record.id = client.instance_id;
+  record.group = ConfigGroupHash(client.name_space);
+  record.may_be_named = client.name_space == rollout.name;
+  const bool is_older = !client.is_start || client.opened_at <= state.began_at;
+  RolloutRun& run = record.runs
+                        .try_emplace(client.run, RolloutRun{client.opened_at, client.is_start, is_older,
+                                                            client.only_fetches})
+                        .first->second;
+  const std::optional<InstanceHealth> health = InstanceOf(rollout.guard, client.instance_id);
+  run.Observe(rollout, client, health, now);
+  state.had_clients = state.had_clients || client.is_selected ||
+                      (rollout.guard.names_canaries() &&
+                       rollout.selection->ShareOf(rollout.head.rollout().step(), client.identity) > 0);
+  if (!client.is_selected) return {record, run};
+  record.had_target_at = now;
+  state.was_applied =
+      state.was_applied || (client.has_target && client.state == v1::CONFIG_CLIENT_STATE_APPLIED);
+  // A client that rejects the target still runs the base. A closed run may report DOWN while a proxy holds
+  // its watch open.
+  if ((client.has_target && client.state == v1::CONFIG_CLIENT_STATE_REJECTED &&
+       !record.applied.has_value()) ||
+      closed_.contains(client.run)) {
+    record.instance = {};
+  } else if (health.has_value() && !record.instance.revision.has_value()) {
+    // The instance may have failed while its client was at another member.
+    const bool has_failed_before =
+        health->has_failed &&
+        absl::c_linear_search(rollout.RolloutProgress().was_unhealthy(), ConfigClientHash(record.id));
+    if (health->is_healthy || has_failed_before) record.instance.revision = health->create_revision;
+    record.instance.was_healthy = record.instance.was_healthy || record.instance.revision.has_value();
+  }
+  return {record, run};
+}
+
+void RolloutRuns::OnReport(const ConfigNamespace& rollout, const RolloutClient& client) {
+  Rollout& state = Of(rollout);
+  Client& record = state.clients[client.client];
+  const size_t version = std::hash<std::string_view>()(client.version);
+  record.left_silently.reset();
+  if (client.state == v1::CONFIG_CLIENT_STATE_APPLIED) {
+    record.rejection.reset();
+    record.applied = record.applied.value_or(version);
+  } else if (record.applied.value_or(version) == version) {
+    // If the client has applied the target in another version, it rejects only what else has changed since.
+    record.applied.reset();
+    if (record.rejection.has_value() || state.rejections++ < config_limits::kRejectionsRemembered)
+      record.rejection.emplace(client.key, client.reason);
+  }
+  Follow(rollout, client);
+}
+
+void RolloutRuns::OnLeave(const ConfigNamespace& rollout, const RolloutClient& client) {
+  Rollout& state = Of(rollout);
+  if ((!client.has_target && !rollout.guard.names_canaries()) ||
+      ++state.runs > config_limits::kRunsRemembered)
+    return;
+  const absl::Duration now = loop_.Now();
+  RolloutClient last = client;
+  last.is_silent = state.clients[client.client].runs.contains(client.run) &&
+                   state.clients[client.client].runs.at(client.run).is_silent;
+  auto [record, run] = Follow(rollout, last);
+  // A rejection counts by itself. A watch without a run id and without reports may be a person's.
+  const bool rejects =
+      client.has_target && client.state == v1::CONFIG_CLIENT_STATE_REJECTED && !record.applied.has_value();
+  const bool may_have_crashed =
+      !rejects && (client.identity.has_run_id || client.has_reported) && !closed_.contains(client.run);
+  if (!client.has_target) {
+    internal::ConfigRunCounts& ended = state.ended[record.group];
+    const bool is_young = client.is_start && now - run.opened_at < absl::Seconds(rollout.bake_s);
+    return ended.set_crashed_without(ended.crashed_without() + (may_have_crashed && is_young));
+  }
+  run.End(rollout.bake_s, now);
+  run.fate = may_have_crashed ? Fate::kUndecided : Fate::kClosed;
+  if (!may_have_crashed) record.instance = {};
+  const uint32_t step = rollout.head.rollout().step();
+  const bool has_answered = client.state != v1::CONFIG_CLIENT_STATE_UNSPECIFIED ||
+                            record.applied.has_value() || record.rejection.has_value();
+  if (!has_answered && (!record.left_silently.has_value() || record.left_silently->first != step))
+    record.left_silently.emplace(step, now);
+}
+
+void RolloutRuns::OnClose(uint64_t run) {
+  if (!closed_.insert(run).second) return;
+  closed_in_order_.push_back(run);
+  if (closed_in_order_.size() <= config_limits::kClosedRemembered) return;
+  closed_.erase(closed_in_order_.front());
+  closed_in_order_.pop_front();
+}
+
+void RolloutRuns::OnElsewhere(uint64_t client, const std::string& version) {
+  for (auto& [id, state] : rollouts_) {
+    const auto record = state.clients.find(client);
+    if (record == state.clients.end()) continue;
+    record->second.left_silently.reset();
+    if (absl::c_linear_search(ConfigChain::ParseVersion(version).value_or(std::vector<ReleaseName>()),
+                              state.target))
+      record->second.rejection.reset();
+  }
+}
+
+void RolloutRuns::ForgetEnded(const ConfigCatalog& catalog) {
+  std::erase_if(rollouts_, [&catalog](const auto& entry) {
+    return catalog.FindRollout(entry.second.target.name_space, entry.first) == nullptr;
+  });
+}
+
+std::optional<InstanceHealth> RolloutRuns::InstanceOf(const v1::RolloutGuard& guard,
+                                                      std::string_view id) const {
+  return guard.service().empty() || !find_instance_ ? std::nullopt : find_instance_(guard, id);
+}
+
+std::optional<absl::Duration> RolloutRuns::LastSeen(const ConfigNamespace& rollout, uint64_t client) {
+  const auto record = Of(rollout).clients.find(client);
+  return record == Of(rollout).clients.end() ? std::nullopt : record->second.had_target_at;
+}
+
+}  // namespace cairn::server

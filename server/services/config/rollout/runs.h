@@ -1,0 +1,94 @@
+// Keeps one record for each run that a rollout can reach at this member, and adds the records up for the
+// leader.
+//
+// A member cannot know whether a client has died or has moved. So it names the departure in its totals, the
+// member that serves the client now answers in its own totals, and the leader decides.
+//
+// Thread safety: the core loop's thread. The loop outlives the object.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_RUNS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_RUNS_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_set.h"
+#include "server/loop/ports.h"
+#include "server/services/config/rollout/run.h"
+
+namespace cairn::server {
+
+class RolloutRuns final : public RolloutObserver {
+ public:
+  RolloutRuns(Loop& loop, FindInstanceHealth find) : loop_(loop), find_instance_(std::move(find)) {}
+
+  void OnTarget(const ConfigNamespace& rollout, const RolloutClient& client) override {
+    Follow(rollout, client);
+  }
+  void OnReport(const ConfigNamespace& rollout, const RolloutClient& client) override;
+  void OnLeave(const ConfigNamespace& rollout, const RolloutClient& client) override;
+  void OnClose(uint64_t run) override;
+  void OnElsewhere(uint64_t client, const std::string& version) override;
+  void ForgetEnded(const ConfigCatalog& catalog);
+
+  // Call it about once a second, with all clients that the rollout can reach. `counts_losses` needs feature
+  // level 12.
+  void Count(const ConfigNamespace& rollout, const std::vector<RolloutClient>& clients, bool counts_losses,
+             internal::ConfigTotals& totals);
+  // Returns the counts of a client that gets no record.
+  internal::ConfigRunCounts CountAlone(const ConfigNamespace& rollout, const RolloutClient& client);
+  std::optional<InstanceHealth> InstanceOf(const v1::RolloutGuard& guard, std::string_view id) const;
+  // Returns when the member last saw that client with the target.
+  std::optional<absl::Duration> LastSeen(const ConfigNamespace& rollout, uint64_t client);
+  void ForgetInstance(const ConfigNamespace& rollout, uint64_t client) {
+    Of(rollout).clients[client].instance = {};
+  }
+
+ private:
+  // The runs with one id, and what the user's own limits count once for all of them.
+  struct Client {
+    std::map<uint64_t, RolloutRun> runs;
+    std::string id;  // of its instance
+    uint64_t group = 0, counted = 0;
+    bool may_be_named = false;  // A reader of the rollout may have no right on a child.
+    std::optional<absl::Duration> had_target_at;
+    std::optional<size_t> applied;                                     // the hash of the version
+    std::optional<std::pair<std::string, std::string>> rejection;      // the client's key, and its reason
+    std::optional<std::pair<uint32_t, absl::Duration>> left_silently;  // the step and the time
+    struct Instance {
+      bool was_healthy = false;              // on the target
+      std::optional<int64_t> revision = {};  // of the registration that was healthy
+      std::optional<absl::Duration> failed_at = {};
+      uint32_t failures = 0;
+      absl::Duration last_failed_at = {};
+    } instance;
+  };
+  struct Rollout {
+    ReleaseName target;
+    absl::Duration began_at;
+    std::map<uint64_t, Client> clients = {};
+    std::map<uint64_t, internal::ConfigRunCounts> ended = {};  // by group: the counts that only grow
+    uint64_t counts = 0;
+    size_t rejections = 0, runs = 0;
+    bool had_clients = false, was_applied = false;
+  };
+  class Tally;
+
+  Rollout& Of(const ConfigNamespace& rollout);
+  std::pair<Client&, RolloutRun&> Follow(const ConfigNamespace& rollout, const RolloutClient& client);
+
+  Loop& loop_;
+  const FindInstanceHealth find_instance_;
+  std::map<int64_t, Rollout> rollouts_;  // by id
+  // A run can close just before a rollout begins, or at another member than the one that it has left.
+  absl::flat_hash_set<uint64_t> closed_;
+  std::deque<uint64_t> closed_in_order_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_RUNS_H_

@@ -1,0 +1,299 @@
+#include "server/services/config/rollout/verdict.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "server/services/config/rollout/canaries.h"
+#include "server/services/config/rollout/run.h"
+
+namespace cairn::server {
+namespace {
+
+using internal::ConfigDeparture;
+
+constexpr absl::Duration kTimeToReplace = absl::Minutes(3);
+constexpr absl::Duration kTimeWithoutCanary = absl::Seconds(90);
+// The leader waits this long for a member that has not counted yet. A repair waits until a lost member's
+// clients have moved.
+constexpr absl::Duration kTimeToCount = absl::Seconds(3), kTimeToMove = absl::Seconds(20);
+
+// Returns the limit that `count` exceeds as a text, or "".
+std::string BrokenLimit(uint32_t count, uint32_t of, bool has_most, uint32_t most, bool has_percent,
+                        double percent) {
+  if (has_most && count > most) return absl::StrCat(most);
+  return has_percent && 100.0 * count > percent * of ? absl::StrCat(percent, " %") : "";
+}
+
+std::string BrokenLimitOnHealth(const v1::RolloutGuard& guard, uint32_t unhealthy, uint32_t of) {
+  return BrokenLimit(unhealthy, of, guard.has_max_unhealthy(), guard.max_unhealthy(),
+                     guard.has_max_unhealthy_percent(), guard.max_unhealthy_percent());
+}
+
+template <typename Ids>
+std::string Named(const Ids& ids, uint32_t count) {
+  std::set<std::string> few(ids.begin(), ids.end());
+  while (few.size() > storage::config_limits::kIdsKept) few.erase(std::prev(few.end()));
+  return few.empty() ? ""
+                     : absl::StrCat(": ", absl::StrJoin(few, ", "), count > few.size() ? " and others" : "");
+}
+
+uint32_t Surplus(uint32_t a, uint32_t b) { return a - std::min(a, b); }
+bool IsOverATenth(uint32_t part, uint32_t whole) { return uint64_t{part} * 10 > whole; }
+
+// Applies the plan's limits to all namespaces together. Returns the reason for an abort, or "".
+std::string JudgeLimits(const RolloutFacts& facts, const storage::RolloutSum& sum) {
+  const v1::RolloutGuard& guard = facts.rollout.guard;
+  const uint64_t target = facts.rollout.head.rollout().target();
+  std::string limit =
+      BrokenLimit(sum.rejected(), sum.selected(), guard.has_max_rejected(), guard.max_rejected(),
+                  guard.has_max_rejected_percent() && sum.selected() > 0, guard.max_rejected_percent());
+  if (!limit.empty())
+    return absl::StrCat(sum.rejected(), " of ", sum.selected(), " clients rejected it, and at most ", limit,
+                        " may");
+  if (facts.step_over.has_value() &&
+      (sum.selected() == 0 || 100.0 * sum.applied() < guard.min_applied_percent() * sum.selected())) {
+    return absl::StrCat(sum.applied(), " of ", sum.selected(), " clients have applied it",
+                        sum.gone() == 0 ? "" : absl::StrCat(" (", sum.gone(), " sent it and gone)"), " ",
+                        guard.within_s(), " s after step ", *facts.step_over + 1, " began, and at least ",
+                        guard.min_applied_percent(), " % must");
+  }
+  const uint32_t instances = std::max(sum.instances(), sum.unhealthy());
+  limit = BrokenLimitOnHealth(guard, sum.unhealthy(), instances);
+  if (!limit.empty() && !guard.unhealthy_limit_is_implied()) {
+    return absl::StrCat(sum.unhealthy(), " of ", instances, " instances of ", guard.service(),
+                        " became unhealthy on release ", target, ", and at most ", limit, " may",
+                        Named(sum.unhealthy_ids(), sum.unhealthy()));
+  }
+  limit = BrokenLimit(sum.lost(), sum.reached(), guard.has_max_lost(), guard.max_lost(),
+                      guard.has_max_lost_percent(), guard.max_lost_percent());
+  if (limit.empty() || guard.lost_limit_is_implied()) return "";
+  return absl::StrCat(sum.lost(), " of ", sum.reached(), " clients were lost on release ", target,
+                      ", and at most ", limit, " may be", Named(sum.lost_ids(), sum.lost()));
+}
+
+// The only implied rule of a plan without a bake.
+RolloutVerdict JudgeLastingFailures(const RolloutFacts& facts, const storage::RolloutSum& sum) {
+  std::map<uint64_t, std::pair<uint32_t, uint32_t>> groups;
+  for (const internal::ConfigTotals* totals : facts.totals) {
+    for (const internal::ConfigGroupCounts& counts : totals->groups()) {
+      groups[counts.group()].first += counts.critical();
+      groups[counts.group()].second += counts.instances();
+    }
+  }
+  for (const auto& [hash, counts] : groups) {
+    const auto [critical, instances] = counts;
+    if (facts.may_lack_clients || !IsOverATenth(critical, instances)) continue;
+    return {RolloutVerdict::kAborts,
+            absl::StrCat(critical, " of ", instances, " instances of ", facts.rollout.guard.service(),
+                         " became unhealthy on release ", facts.rollout.head.rollout().target(),
+                         ", and do not recover",
+                         sum.unhealthy() == critical ? Named(sum.unhealthy_ids(), critical) : ""),
+            hash};
+  }
+  return {};
+}
+
+// Applies the rules of a guard that names canaries.
+class CanaryJudge {
+ public:
+  CanaryJudge(const RolloutFacts& facts, const storage::RolloutSum& sum) : facts_(facts), sum_(sum) {
+    for (const auto& [hash, group] : groups_) {
+      all_.set_clients(all_.clients() + group.counts.clients());
+      all_.set_settled(all_.settled() + group.counts.settled());
+      all_.set_canaries(all_.canaries() + group.counts.canaries());
+      all_.set_proven(all_.proven() + group.counts.proven());
+      all_.set_unhealthy(all_.unhealthy() + group.counts.unhealthy());
+      all_.set_needing_restart(all_.needing_restart() + group.counts.needing_restart());
+    }
+    for (const internal::ConfigTotals* totals : facts.totals) {
+      fetchers_.Add(*totals);
+      had_clients_ = had_clients_ || totals->had_clients() || totals->progress().had_clients();
+      was_applied_ = was_applied_ || totals->was_applied() || totals->progress().was_applied();
+    }
+    for (const auto& [run, each] : sum.departures())
+      undecided_[{each.group(), each.attempt()}] += sum.IsUndecided(each);
+  }
+
+  RolloutVerdict Judge() {
+    // Rule 8.
+    const bool is_outage =
+        facts_.rollout.repair && rollout_.canaries.steps() == 0 && 2 * all_.settled() <= all_.clients();
+    const bool has_counts =
+        facts_.has_fresh_counts &&
+        (facts_.hears_all_members || facts_.step_age >= (is_outage ? kTimeToMove : kTimeToCount));
+    if (is_outage && has_counts)
+      return {RolloutVerdict::kCompletes,
+              absl::StrCat("the repair skipped its steps, because only ", all_.settled(), " of ",
+                           all_.clients(), " clients had been healthy for a minute")};
+    RolloutVerdict worst = JudgeTogether();
+    for (auto& [hash, group] : groups_) {
+      RolloutVerdict verdict = group.IsReached() ? JudgeGroup(hash, group) : RolloutVerdict();
+      if (verdict.kind == RolloutVerdict::kAborts && facts_.may_lack_clients)
+        verdict.kind = RolloutVerdict::kHasTrouble;
+      if (std::pair(verdict.kind, !verdict.why.empty()) > std::pair(worst.kind, !worst.why.empty()))
+        worst = {verdict.kind, std::move(verdict.why), hash};
+    }
+    for (const auto& [hash, group] : groups_) worst.memory.push_back(group.memory);
+    // A canary that only moves between members must not free its place.
+    if (has_counts && had_clients_ && !(rollout_.HasNamedStep() && facts_.may_lack_clients))
+      worst.canaries = ChooseCanaries(rollout_, groups_);
+    worst.timers = std::move(timers_);
+    return worst;
+  }
+
+ private:
+  bool Lasts(uint64_t group, RolloutCondition condition, bool holds, absl::Duration time) {
+    if (!holds) return false;
+    const auto known = facts_.timers.find({group, condition});
+    return facts_.now -
+               (timers_[{group, condition}] = known == facts_.timers.end() ? facts_.now : known->second) >=
+           time;
+  }
+
+  RolloutVerdict JudgeTogether() const {
+    const internal::ConfigRolloutRecord& record = rollout_.head.rollout();
+    if (!had_clients_) {
+      const bool needs_person =
+          !rollout_.selection->IsOpenToAll(record.step()) || fetchers_.HasApplications();
+      return {needs_person ? RolloutVerdict::kNeedsPerson : RolloutVerdict::kLacksProof,
+              "no client with an id follows the namespace, or the step selects none"};
+    }
+    if (facts_.has_overdue_instances)
+      return {RolloutVerdict::kLacksProof, "heartbeats of " + guard_.service() + " are overdue"};
+    if (std::string unseen = fetchers_.MissingEvidence(all_.canaries() -
+                                                       std::min(all_.needing_restart(), fetchers_.Awaited()));
+        !unseen.empty())
+      return {RolloutVerdict::kNeedsPerson, std::move(unseen)};
+    if (record.step() + 1 >= record.steps() && !was_applied_)
+      return {RolloutVerdict::kLacksProof, "no client has applied the release"};
+    return {};
+  }
+
+  RolloutVerdict JudgeGroup(uint64_t hash, RolloutGroup& group) {
+    const internal::ConfigRunCounts& counts = group.counts;
+    const internal::ConfigRunMemory& memory = group.memory;
+    const std::string release = absl::StrCat("release ", rollout_.head.rollout().target());
+    const auto lost_ids = [&] { return groups_.size() == 1 ? Named(sum_.lost_ids(), sum_.lost()) : ""; };
+    // Rule 4. JudgeLimits() counts the rejections.
+    const uint32_t survivors = std::max(counts.canaries() - counts.started(), memory.survivors());
+    if (judges_crashes_ && memory.apply_crashes() > survivors) {
+      return {RolloutVerdict::kAborts,
+              absl::StrCat(memory.apply_crashes(), " of ", memory.apply_crashes() + survivors,
+                           " clients were lost within five seconds of applying ", release, lost_ids())};
+    }
+    group.memory.set_survivors(std::max(memory.survivors(), counts.survivors()));
+    // Rule 5.
+    const uint32_t excused = 2 * memory.crashed_without();
+    if (judges_crashes_ && Surplus(memory.start_crashes(), excused) > std::max(counts.started(), 1U)) {
+      return {RolloutVerdict::kAborts,
+              absl::StrCat(memory.start_crashes(), " of ", memory.start_crashes() + counts.started(),
+                           " starts on ", release, " were lost soon afterwards", lost_ids())};
+    }
+    // Rule 6.
+    const bool is_calm = Lasts(hash, RolloutCondition::kCalm,
+                               2 * counts.unhealthy_others() <= counts.others(), absl::Minutes(1));
+    if (judges_health_ && is_calm && IsOverATenth(counts.harmed(), counts.canaries())) {
+      return {RolloutVerdict::kAborts,
+              absl::StrCat(counts.harmed(), " of ", counts.canaries(),
+                           " clients have been unhealthy or silent on ", release, " for a minute",
+                           Named(counts.unhealthy_ids(), counts.unhealthy()))};
+    }
+    const uint32_t crashes = memory.crashes() + counts.dead_fetchers();
+    const uint32_t missing = Surplus(memory.size(), counts.clients() + (judges_crashes_ ? 0 : crashes)),
+                   dead = std::min(missing, crashes);
+    const bool are_dead = judges_crashes_ && dead > 1 && IsOverATenth(dead, memory.size());
+    // A member that restarts forgets its fetchers, which then look as if they had left.
+    const bool is_short = are_dead || (!memory.had_fetchers() && missing > 1 && 2 * missing > memory.size());
+    const std::string shortage =
+        !is_short ? ""
+                  : absl::StrCat(are_dead ? dead : missing, " of ", memory.size(),
+                                 are_dead ? " clients were lost on " : " clients have left during ", release,
+                                 ", and are not back", are_dead ? lost_ids() : "");
+    if (Lasts(hash, RolloutCondition::kShort, is_short, kTimeToReplace))
+      return {RolloutVerdict::kAborts, shortage};
+
+    RolloutVerdict proof = JudgeProof(hash, group);
+    if (is_short) return {RolloutVerdict::kHasTrouble, shortage};
+    if (!ToleratesUnhealthy() && IsOverATenth(counts.unhealthy(), counts.canaries())) {
+      return {RolloutVerdict::kHasTrouble,
+              absl::StrCat(counts.unhealthy(), " of ", counts.canaries(),
+                           " canaries are unhealthy, silent, starting or draining",
+                           Named(counts.unhealthy_ids(), counts.unhealthy()))};
+    }
+    const uint32_t starts = undecided_[{hash, ConfigDeparture::START}];
+    const bool is_open = undecided_[{hash, ConfigDeparture::APPLY}] > 0 ||
+                         (starts > 0 && memory.start_crashes() + starts > excused);
+    if (proof.kind == RolloutVerdict::kReady && judges_crashes_ && is_open)
+      return {RolloutVerdict::kAwaitsDeparture, "clients keep leaving soon after they get the release"};
+    return proof;
+  }
+
+  // Unhealthy canaries hold no step while they fit into the user's own limit, unless none has ever been
+  // healthy.
+  bool ToleratesUnhealthy() const {
+    return !judges_health_ && all_.proven() + sum_.unhealthy() > 0 &&
+           BrokenLimitOnHealth(guard_, all_.unhealthy(), all_.canaries()).empty();
+  }
+
+  // Rule 3, and the timer of rule 2.
+  RolloutVerdict JudgeProof(uint64_t hash, RolloutGroup& group) {
+    const internal::ConfigRunCounts& counts = group.counts;
+    const internal::ConfigRunMemory& memory = group.memory;
+    // If a young namespace has lost all its clients, nothing shows that they were jobs.
+    const bool has_died_out = judges_crashes_ && counts.clients() == 0 &&
+                              memory.crashes() + undecided_[{hash, ConfigDeparture::NONE}] > 0;
+    const uint32_t places = std::max<uint32_t>(group.Places(memory.share()), has_died_out);
+    const uint32_t unregistered = memory.had_instances() && !memory.had_others() ? counts.unregistered() : 0;
+    group.needs_refill = Lasts(hash, RolloutCondition::kEmpty,
+                               places > 0 && counts.minute_old() <= unregistered, kTimeWithoutCanary);
+
+    const uint32_t testing = counts.canaries() - counts.needing_restart() + counts.left();
+    const uint32_t needed = std::min(places, std::max(testing, 1U));
+    const uint32_t proven = counts.proven() - unregistered + (ToleratesUnhealthy() ? counts.unhealthy() : 0);
+    if (!IsOverATenth(Surplus(needed, proven), needed)) return {};
+    if (testing == 0 && counts.needing_restart() > 0) {
+      const std::string who = absl::StrCat("all ", counts.needing_restart(),
+                                           " clients with the release need a restart to use it");
+      if (rollout_.requires_restart) return {RolloutVerdict::kHasTrouble, who + ": restart one of them"};
+      return {RolloutVerdict::kReady, "warning: the release is unproven, because " + who};
+    }
+    if (testing == 0 && counts.rejecting() > 0) return {};  // The user's own limit tolerates them.
+    if (testing == 0 && memory.had_fetchers() && counts.dead_fetchers() == 0)
+      return {RolloutVerdict::kNeedsPerson,
+              "no known Spring client has the release: refresh or restart them"};
+    std::string why = absl::StrCat(proven, " of ", needed, " canaries have been healthy for ",
+                                   absl::FormatDuration(TimeToProve(rollout_.bake_s)), ", and 90% must");
+    if (counts.left() > 0) absl::StrAppend(&why, "; ", counts.left(), " left lately");
+    if (unregistered > 0) absl::StrAppend(&why, "; ", unregistered, " without an instance");
+    return {RolloutVerdict::kLacksProof, std::move(why)};
+  }
+
+  const RolloutFacts& facts_;
+  const storage::RolloutSum& sum_;
+  const ConfigNamespace& rollout_ = facts_.rollout;
+  const v1::RolloutGuard& guard_ = rollout_.guard;
+  const bool judges_crashes_ = guard_.lost_limit_is_implied();
+  const bool judges_health_ = guard_.service().empty() || guard_.unhealthy_limit_is_implied();
+  RolloutGroups groups_ = SumGroups(facts_.totals);
+  internal::ConfigRunCounts all_;
+  FetcherSum fetchers_;
+  bool had_clients_ = false, was_applied_ = false;
+  std::map<std::pair<uint64_t, ConfigDeparture::Attempt>, uint32_t> undecided_;
+  RolloutTimers timers_;
+};
+
+}  // namespace
+
+RolloutVerdict JudgeRollout(const RolloutFacts& facts) {
+  storage::RolloutSum sum;
+  for (const internal::ConfigTotals* totals : facts.totals) sum.Add(*totals);
+  if (std::string broken = JudgeLimits(facts, sum); !broken.empty())
+    return {RolloutVerdict::kAborts, std::move(broken)};
+  if (facts.rollout.guard.names_canaries()) return CanaryJudge(facts, sum).Judge();
+  return facts.rollout.guard.unhealthy_limit_is_implied() ? JudgeLastingFailures(facts, sum)
+                                                          : RolloutVerdict();
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,140 @@
+"""What the guard learns of a client's health: from its own reports, and from its instance in Consul's API."""
+
+import json
+import os
+import subprocess
+
+import pytest
+from harness import wait_until
+from harness.agent import Agent
+from harness.auth import AuthCluster
+from harness.consul import ConsulApi
+from harness.logins import Cairn
+
+SECONDS = 60
+
+
+@pytest.fixture(scope="module")
+def cluster(server):
+    with AuthCluster(server) as running:
+        yield running
+
+
+@pytest.fixture
+def cairn(cluster, cli):
+    return Cairn(cli, "--endpoints", cluster.endpoints[0], "--timeout", "20s")
+
+
+@pytest.fixture
+def agent(cluster, cli):
+    running = Agent(cli, cluster.endpoints)
+    yield running
+    running.close()
+
+
+def start_agent(agent, name, services=(), **settings):
+    (agent.path / "template").write_text("{{pool}}")
+    file = {"config": name, "template": f"{agent.path}/template", "target": f"{agent.path}/target", "debounce": "10ms"}
+    agent.write(f"services: {json.dumps(list(services))}\nfiles: {json.dumps([file | settings])}\n")
+    agent.start()
+
+
+def roll_out(cairn, name, *options, code=0):
+    cairn("config", "set", name, "pool", "6", "--draft", "next")
+    return cairn("config", "rollout", "start", name, "next", "--step", "100%", *options, code=code)
+
+
+def wait_for_text(cairn, text, *command):
+    def has_text():
+        assert text in cairn("config", *command)
+        return True
+
+    wait_until(has_text, SECONDS, text, 0.1)
+
+
+def test_an_unhealthy_client_holds_a_step_until_it_recovers(cairn, agent):
+    name, sick = "acme/prod/sick", agent.path / "sick"
+    cairn("config", "set", name, "pool", "5")
+    check = {"command": ["test", "!", "-e", str(sick)], "interval": "1s", "failing-after": 1}
+    services = [{"service": "shop", "address": "127.0.0.1:80", "checks": [check]}]
+    services.append({"service": "other", "address": "127.0.0.1:81", "checks": [{"command": ["false"]}]})
+    sick.touch()
+    start_agent(agent, name, services, **{"health-of": "shop"})
+    wait_for_text(cairn, "applied, unhealthy: instance 127.0.0.1:80 of shop warns", "clients", name)
+    assert "1 running (1 unhealthy)" in cairn("config", "describe", name)
+    roll_out(cairn, name, "--bake", "2s")
+    wait_for_text(cairn, "waits for evidence", "rollout", "status", name)
+    sick.unlink()
+    assert "completed" in cairn("config", "rollout", "watch", name)
+    assert "unhealthy" not in cairn("config", "clients", name)
+
+
+def test_a_file_needs_a_restart_until_its_program_has_started_on_that_text(cairn, agent):
+    name, marker, target = "acme/prod/restarts", agent.path / "pid", agent.path / "target"
+
+    def expect(text, needs_restart):
+        def is_reported():
+            (client,) = cairn.json("config", "clients", name)["clients"]
+            assert (target.read_text(), client["state"], client.get("needs_restart", False)) == (
+                text,
+                "applied",
+                needs_restart,
+            )
+            return True
+
+        wait_until(is_reported, SECONDS, f"the report on {text}", 0.1)
+
+    def restart():
+        marker.touch()
+        os.utime(marker, ns=(0, target.stat().st_mtime_ns))
+
+    cairn("config", "set", name, "pool", "5")
+    start_agent(agent, name, **{"start-marker": str(marker)})
+    expect("5", True)
+    restart()
+    expect("5", False)
+    roll_out(cairn, name)
+    expect("6", True)
+    assert f"needs a restart: {target} is read only at a start" in cairn("config", "clients", name)
+    cairn("config", "rollout", "watch", name, "--until-applied")
+    cairn("config", "rollout", "abort", name)
+    expect("5", False)
+    # The program starts on a release that is withdrawn before the agent looks again.
+    roll_out(cairn, name)
+    expect("6", True)
+    restart()
+    cairn("config", "rollout", "abort", name)
+    expect("5", True)
+    assert "1 running (1 needing a restart)" in cairn("config", "describe", name)
+
+
+def test_the_agent_refuses_the_health_of_a_service_that_it_lacks(agent, cli):
+    (agent.path / "template").write_text("text")
+    agent.write(f"files: [{{config: a/b/c, template: {agent.path}/template, target: /target, health-of: shop}}]\n")
+    done = subprocess.run(
+        [cli, "agent", "--config", agent.file, "--check"], capture_output=True, text=True, check=False
+    )
+    assert done.returncode != 0 and "'shop' is not under services" in done.stderr
+
+
+def test_the_guard_finds_a_service_by_its_id_in_consul(cairn, agent, cluster):
+    name = "acme/prod/consul"
+    consul = ConsulApi(cluster.endpoints[0])
+    node = {"Node": "old", "Address": "10.0.0.1", "Service": {"Service": "web", "ID": "web-1"}}
+
+    def set_old_node(status):
+        consul.put("catalog/register", node | {"Check": {"CheckID": "up", "ServiceID": "web-1", "Status": status}})
+
+    set_old_node("passing")
+    consul.register("web", ID="web-1", Check={"TTL": "1h", "Status": "passing"})
+    cairn("config", "set", name, "pool", "5")
+    start_agent(agent, name, **{"client-id": "web-1"})
+    wait_for_text(cairn, "1 running", "describe", name)
+    guard = ("--bake", "10m", "--service", "web", "--max-unhealthy", "0")
+    # Two hosts share the ID, so the guard cannot tell which of them the client is.
+    assert "no client has the id of an instance" in roll_out(cairn, name, *guard, code=1)
+    set_old_node("critical")
+    roll_out(cairn, name, *guard)
+    cairn("config", "rollout", "watch", name, "--until-applied")
+    consul.put("agent/check/fail/service:web-1")
+    assert "1 of 1 instances of web became unhealthy" in cairn("config", "rollout", "watch", name, code=3)

@@ -1,0 +1,371 @@
+// The rules of feature level 14 in the cases that `simulate --judge rollout` does not draw.
+#include "gmock/gmock.h"
+#include "tests/unit/server/services/config/rollout_fixture.h"
+
+namespace cairn::server {
+namespace {
+
+using testing::HasSubstr;
+
+// --- Beside older members ---
+
+TEST_F(RolloutClockTest, ARolloutKeepsItsRulesThroughAnUpgrade) {
+  JoinSeveral(8);
+  Start(Baking(60));
+  RaiseLevel(storage::Level::kCanaries);
+  Join("c0", "second");
+  Pass(20);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("1 of 8 clients were lost on release 2, and at most 10 %"));
+}
+
+TEST_F(RolloutClockTest, BelowLevel14ABakeGetsTheLimitsOfLevel12AndNoNewOption) {
+  RaiseLevel(storage::Level::kFairGuards);
+  v1::PublishRequest request = Publication(kShop, Set({{"a", "2"}}));
+  *request.mutable_rollout() = Baking(60);
+  request.mutable_rollout()->set_deadline_s(600);
+  EXPECT_THAT(std::string(Call(&Config::Publish, request).status().message()), HasSubstr("feature level 14"));
+  v1::RolloutPlan plan = Baking(60);
+  plan.set_repair(true);
+  Start(plan);
+  EXPECT_EQ(Rollout().plan().guard().ShortDebugString(), "max_rejected: 0 max_lost_percent: 10");
+  EXPECT_FALSE(Rollout().plan().repair());
+}
+
+class RolloutCanariesTest : public RolloutClockTest {
+ protected:
+  RolloutCanariesTest() { RaiseLevel(storage::Level::kCanaries); }
+
+  static v1::RolloutPlan Percentages(uint32_t bake_s) {
+    v1::RolloutPlan plan;
+    plan.set_bake_s(bake_s);
+    return plan;
+  }
+  v1::RolloutPlan WithFourInstances(v1::RolloutPlan plan) {
+    JoinSeveral(4);
+    for (const auto& [id, client] : clients_) SetHealth(id, true);
+    plan.mutable_guard()->set_service("shop");
+    return plan;
+  }
+  // Meanwhile, all clients report what they get.
+  void Live(int seconds, bool needs_restart = false) {
+    for (; seconds > 0; --seconds, Pass(1)) {
+      for (const auto& [id, client] : clients_) {
+        v1::ReportConfigRequest request;
+        request.set_namespace_(client.version.substr(0, client.version.find('@')));
+        request.set_client_id(id);
+        request.set_version(client.version);
+        request.set_needs_restart(needs_restart && id.starts_with('c') && client.known.at("a") == "2");
+        ASSERT_TRUE(Call(&Config::Report, request).ok());
+      }
+    }
+  }
+  std::vector<std::string> Canaries() {
+    std::vector<std::string> ids;
+    for (const auto& [id, client] : clients_) {
+      if (client.known.at("a") == "2") ids.push_back(id);
+    }
+    return ids;
+  }
+  void Close(const std::string& id) {
+    SayClosing(id);
+    clients_.erase(id);
+  }
+  // Returns a client that has begun to watch, and may have no answer yet.
+  Client& Launch(const std::string& id) {
+    v1::ConfigClientIdentity identity = Identity(id);
+    identity.set_run_id("first");
+    Watch(clients_[id], identity);
+    return clients_[id];
+  }
+  bool IsCompleted() { return Rollout().state() == v1::ROLLOUT_STATE_COMPLETED; }
+};
+
+// --- Canaries ---
+
+TEST_F(RolloutCanariesTest, TheHealthyClientBecomesTheCanaryAndTheStatusNamesIt) {
+  const v1::RolloutPlan plan = WithFourInstances(Percentages(60));
+  for (const char* id : {"c0", "c1", "c3"}) SetHealth(id, false);
+  Start(plan);
+  Live(6);
+  EXPECT_THAT(Canaries(), testing::ElementsAre("c2"));
+  ASSERT_EQ(Rollout().canaries_size(), 1);
+  EXPECT_EQ(Rollout().canaries(0).id(), "c2");
+  Restart();
+  EXPECT_EQ(Effective(Identity("c2")).at("a"), "2") << "the name is stored";
+  ASSERT_TRUE(Abort().ok());
+  Start(Percentages(60));
+  EXPECT_EQ(Effective(Identity("c2")).at("a"), "1") << "and ends with its rollout";
+}
+
+TEST_F(RolloutCanariesTest, NamespacesOfOneClientShareAStep) {
+  for (int child = 0; child < 30; ++child) {
+    v1::WatchConfigRequest request;
+    request.set_namespace_(absl::StrCat("acme/prod/host", child));
+    MustPublish(WithParents({}, {{kShop, 0}}), request.namespace_());
+    *request.mutable_client() = Identity(absl::StrCat("h", child));
+    Watch(clients_[request.client().id()], request);
+  }
+  Live(30);
+  StartRollout(Set({{"a", "2"}}), Percentages(20));
+  Live(8);
+  EXPECT_EQ(Canaries().size(), 3U);
+  Live(25);
+  EXPECT_EQ(Canaries().size(), 15U);
+  Live(55);
+  EXPECT_TRUE(IsCompleted()) << Rollout().ShortDebugString();
+}
+
+TEST_F(RolloutCanariesTest, AStartGetsTheBaseIfItsClaimIsNotCommitted) {
+  JoinSeveral(4);
+  Pass(70);
+  Start(Percentages(60));
+  Live(6);
+  Close(Canaries().at(0));
+  Live(5);
+  kernel_.set_leader(raft::NodeId());
+  EXPECT_EQ(Launch("without a leader").release, 1U);
+  kernel_.set_leader(kernel_.self());
+  kernel_.set_failure(ClientError::kNoLeader);
+  const Client& slow = Launch("slow");
+  Pass(1);
+  EXPECT_EQ(slow.release, 0U);
+  Pass(2);
+  EXPECT_EQ(slow.release, 1U);
+}
+
+TEST_F(RolloutCanariesTest, TheLogGivesOnePlaceToOneClient) {
+  JoinSeveral(4);
+  Pass(70);
+  Start(Percentages(60));
+  Live(6);
+  Close(Canaries().at(0));
+  Live(5);
+  internal::ConfigCommand claim, outdated;
+  claim.mutable_claim_place()->set_rollout(Rollout().id());
+  claim.mutable_claim_place()->set_group(ConfigGroupHash(kShop));
+  for (const char* id : {"first", "second"}) {
+    claim.mutable_claim_place()->set_name(CanaryName(ConfigGroupHash(kShop), id));
+    ASSERT_EQ(Propose(claim), ClientError::kOk);
+  }
+  outdated.mutable_canaries()->set_rollout(Rollout().id());
+  outdated.mutable_canaries()->set_serial(2);
+  ASSERT_EQ(Propose(outdated), ClientError::kOk);
+  EXPECT_EQ(Effective(Identity("first")).at("a"), "2");
+  EXPECT_EQ(Effective(Identity("second")).at("a"), "1");
+}
+
+// --- Restarts ---
+
+TEST_F(RolloutCanariesTest, ClientsThatNeedARestartCompleteWithAWarning) {
+  JoinSeveral(3);
+  Pass(30);
+  Start(Percentages(20));
+  Live(90, /*needs_restart=*/true);
+  EXPECT_TRUE(IsCompleted());
+  EXPECT_THAT(Rollout().reason(), HasSubstr("unproven, because all 3 clients"));
+}
+
+TEST_F(RolloutCanariesTest, APlanCanDemandARestart) {
+  JoinSeveral(3);
+  Pass(30);
+  v1::RolloutPlan plan = Percentages(20);
+  plan.set_requires_restart(true);
+  Start(plan);
+  Live(90, /*needs_restart=*/true);
+  EXPECT_EQ(Rollout().step(), 0U);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("restart one of them"));
+  EXPECT_EQ(Launch("new").release, 2U);
+  Live(80, /*needs_restart=*/true);
+  EXPECT_TRUE(IsCompleted());
+  EXPECT_EQ(Rollout().reason(), "");
+}
+
+// --- Deadlines and repairs ---
+
+TEST_F(RolloutCanariesTest, ADeadlineOutlastsANewLeaderAndStandsInAPause) {
+  Start(Percentages(20));
+  Pass(400);
+  Restart();
+  ASSERT_TRUE(Pause().ok());
+  Pass(1000);
+  ASSERT_TRUE(Pause(/*resume=*/true).ok());
+  Pass(240);
+  EXPECT_THAT(Rollout().deadline_in_s(), testing::AllOf(testing::Gt(0U), testing::Lt(90U)));
+  Pass(60);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("step 1 did not end within 11m: no client"));
+}
+
+TEST_F(RolloutCanariesTest, AStepThatWaitsForAPersonHasOnlyTheUsersDeadline) {
+  Join("one", "first", "no");
+  for (v1::RolloutPlan plan : {Baking(20), ByLabel({"yes"})}) {
+    Start(plan);
+    Pass(100);
+    const int proposals = kernel_.proposals();
+    Pass(2000);
+    EXPECT_EQ(kernel_.proposals(), proposals) << "a rollout that waits for a person writes nothing";
+    ASSERT_TRUE(Abort().ok());
+    plan.set_deadline_s(100);
+    Start(plan);
+    Pass(95);
+    EXPECT_TRUE(Runs());
+    Pass(10);
+    EXPECT_THAT(Rollout().reason(), HasSubstr("did not end within 1m40s"));
+  }
+}
+
+TEST_F(RolloutCanariesTest, ARepairCompletesAtItsDeadline) {
+  JoinSeveral(3);
+  Pass(70);
+  v1::RolloutPlan plan = Baking(20);
+  (*plan.mutable_steps(0)->mutable_selectors(0)->mutable_labels())["canary"] = "nobody";
+  plan.set_repair(true);
+  Start(plan);
+  Pass(650);
+  EXPECT_TRUE(Runs());
+  Pass(20);
+  EXPECT_TRUE(IsCompleted());
+  EXPECT_THAT(Rollout().reason(), HasSubstr("the repair is unproven"));
+}
+
+TEST_F(RolloutCanariesTest, ARepairNeedsNoInstanceButClientsOfUnknownAgeKeepItsGuard) {
+  v1::RolloutPlan plan = Percentages(20);
+  plan.set_repair(true);
+  plan.mutable_guard()->set_service("shop");
+  v1::WatchConfigRequest resumed;
+  *resumed.mutable_client() = Identity("moved");
+  resumed.set_after_revision(1);
+  Watch(clients_["moved"], resumed);
+  Start(plan);
+  Live(10);
+  ASSERT_TRUE(Abort().ok());
+  clients_.clear();
+  Start(plan);
+  Pass(3);
+  EXPECT_TRUE(IsCompleted());
+}
+
+// --- Harm ---
+
+TEST_F(RolloutCanariesTest, AUsersLimitAbortsAtOnceAndToleratesWhatIsBelowIt) {
+  JoinSeveral(8);
+  v1::RolloutPlan plan = Baking(60);
+  plan.mutable_guard()->set_max_lost_percent(10);
+  plan.mutable_guard()->set_lost_limit_is_implied(true);  // A request cannot set this.
+  Start(plan);
+  Join("c0", "second");
+  Pass(20);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("at most 10 %"));
+  plan.mutable_guard()->set_max_lost_percent(50);
+  Start(plan);
+  for (const char* id : {"c1", "c2", "c3"}) clients_.erase(id);
+  Pass(140);
+  EXPECT_TRUE(IsCompleted());
+}
+
+TEST_F(RolloutCanariesTest, WithoutABakeTheInstanceOfADeadClientCounts) {
+  Start(WithFourInstances(ByLabel({"yes"})));
+  clients_.erase("c0");
+  Pass(10);
+  SetHealth("c0", false);
+  Pass(20);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("1 of 4 instances"));
+}
+
+TEST_F(RolloutCanariesTest, WithoutABakeAnInstanceThatKeepsFailingBrieflyAborts) {
+  Start(WithFourInstances(ByLabel({"yes"})));
+  for (const bool is_healthy : {false, true, false, true, false}) {
+    EXPECT_TRUE(Runs());
+    SetHealth("c0", is_healthy);
+    Pass(10);
+  }
+  EXPECT_THAT(Rollout().reason(), HasSubstr("do not recover: c0"));
+}
+
+TEST_F(RolloutCanariesTest, AYoungServiceThatDiesOutDoesNotComplete) {
+  JoinSeveral(1);
+  Start(Baking(60));
+  Pass(10);
+  clients_.clear();
+  Pass(800);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("step 1 did not end"));
+}
+
+TEST_F(RolloutCanariesTest, ADrainOnlyHoldsTheStep) {
+  const v1::RolloutPlan plan = WithFourInstances(Baking(30));
+  Start(plan);
+  Pass(5);
+  instances_["c0"] = {.is_by_hand = true};
+  Pass(200);
+  EXPECT_EQ(Rollout().step(), 0U);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("draining: c0"));
+  SetHealth("c0", true);
+  Pass(70);
+  EXPECT_TRUE(IsCompleted());
+}
+
+TEST_F(RolloutCanariesTest, StartsThatNeverRegisterProveNothing) {
+  const v1::RolloutPlan plan = WithFourInstances(Baking(30));
+  Pass(40);
+  Start(plan);
+  Pass(5);
+  for (int i = 0; i < 4; ++i) {
+    Close(absl::StrCat("c", i));
+    Join(absl::StrCat("new", i));
+  }
+  Pass(200);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("4 without an instance"));
+}
+
+TEST_F(RolloutCanariesTest, ClientsThatWereOnlyCutOffHaveNotCrashed) {
+  JoinSeveral(4);
+  Pass(70);
+  Start(Baking(60));
+  Pass(10);
+  clients_.clear();
+  Pass(40);
+  ASSERT_EQ(Rollout().lost(), 4U);
+  JoinSeveral(4);
+  Pass(5);
+  Close("c0");
+  Close("c1");
+  Pass(200);
+  EXPECT_TRUE(IsCompleted()) << Rollout().ShortDebugString();
+}
+
+TEST_F(RolloutCanariesTest, InstancesThatWereNeverHealthyHoldTheStepOnlyAboveAUsersLimit) {
+  v1::RolloutPlan plan = WithFourInstances(Baking(30));
+  plan.mutable_guard()->set_max_unhealthy(1);
+  Start(plan);
+  for (const char* id : {"first", "second"}) {
+    SetHealth(id, false);
+    Join(id);
+    Pass(45);
+  }
+  EXPECT_EQ(Rollout().step(), 1U);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("2 of 6 canaries are unhealthy"));
+}
+
+TEST_F(RolloutCanariesTest, ARunKeepsItsAgeWhenItReconnects) {
+  Join("one");
+  Start(Baking(60));
+  for (int cut = 0; cut < 10; ++cut) {
+    Pass(15);
+    clients_.clear();
+    Pass(2);
+    Join("one");
+  }
+  EXPECT_TRUE(IsCompleted());
+}
+
+TEST_F(RolloutCanariesTest, MoreDeathsThanTheListOfCrashesHoldsAreAllCounted) {
+  JoinSeveral(2'500);
+  Pass(40);
+  Start(Baking(30));
+  Pass(10);
+  clients_.erase(clients_.begin(), std::next(clients_.begin(), 1'200));
+  Pass(240);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("1200 of 2500 clients were lost"));
+}
+
+}  // namespace
+}  // namespace cairn::server
