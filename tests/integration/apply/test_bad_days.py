@@ -7,7 +7,8 @@ from harness import wait_until
 from harness.auth import ask_http
 from harness.logins import SECONDS
 
-BAKE = {"steps": ["100%"], "bake": "1h"}
+BY_HAND = {"steps": ["100%"]}
+BAKE = BY_HAND | {"bake": "1h"}
 
 
 def declare(folder, **entries):
@@ -42,12 +43,18 @@ def test_earlier_content_that_staging_has_aborted_does_not_pass_as_a_revert(fold
     for value in (1, 2):
         declare(folder, shop=(value, {}), cart=(value, {}))
         folder.apply()
-    declare(folder, shop=(1, {"rollout": BAKE}), cart=(1, {}))
-    folder.config("rollout start", "--to", 1, "--bake", "1h", "--author", "ann")
-    folder.config("rollout pause", "--author", "ann")
-    assert "paused by ann" in folder.apply("--only", folder.shop, "--no-rollout", code=1)
+    declare(folder, shop=(1, {"rollout": BY_HAND}), cart=(1, {}))
+    folder.apply("--only", folder.shop)
     folder.config("rollout abort")
     assert outcomes(folder, code=1) == ["refused", "planned"]
+
+
+def test_no_rollout_does_not_complete_a_paused_one(folder):
+    for value in (1, 2):
+        declare(folder, shop=(value, {"rollout": BAKE}))
+        folder.apply()
+    folder.config("rollout pause", "--author", "ann")
+    assert "paused by ann" in folder.apply("--only", folder.shop, "--no-rollout", code=1)
 
 
 @pytest.mark.parametrize(("parents_value", "outcome"), [(1, "planned"), (2, "done")])
@@ -75,8 +82,7 @@ def test_a_revert_arrives_through_the_option_that_is_named(folder, obstacle):
     for values in ("pool: 5", "pool: 0"):
         folder.declare_shop(values)
         folder.apply()
-    by_hand = {"steps": ["100%"]}
-    folder.declare_shop("pool: 5", rollout=by_hand | ({"service": "shop"} if obstacle == "no instance" else {}))
+    folder.declare_shop("pool: 5", rollout=BY_HAND | ({"service": "shop"} if obstacle == "no instance" else {}))
     if obstacle == "an abort":
         folder.apply()
         folder.config("rollout abort")

@@ -132,7 +132,7 @@ def test_the_guard_finds_a_service_by_its_id_in_consul(cairn, agent, cluster):
     wait_for_text(cairn, "1 running", "describe", name)
     guard = ("--bake", "10m", "--service", "web", "--max-unhealthy", "0")
     # Two hosts share the ID, so the guard cannot tell which of them the client is.
-    assert "no client has the id of an instance" in roll_out(cairn, name, *guard, code=1)
+    assert "the guard would see nothing" in roll_out(cairn, name, *guard, code=1)
     set_old_node("critical")
     roll_out(cairn, name, *guard)
     cairn("config", "rollout", "watch", name, "--until-applied")
