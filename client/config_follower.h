@@ -172,8 +172,8 @@ class ConfigFollower {
   std::optional<absl::Status> answer_ ABSL_GUARDED_BY(mutex_);  // what `apply` said last, for a log
   std::optional<v1::ReportConfigRequest> report_ ABSL_GUARDED_BY(mutex_);
   std::optional<std::string> ailment_ ABSL_GUARDED_BY(mutex_);  // why the program is unhealthy
-  uint64_t report_number_ ABSL_GUARDED_BY(mutex_) = 0;   // counts what there is to send
-  uint64_t report_counted_ ABSL_GUARDED_BY(mutex_) = 0;  // the last of them that a member has counted
+  uint64_t report_number_ ABSL_GUARDED_BY(mutex_) = 0;          // counts what there is to send
+  uint64_t report_counted_ ABSL_GUARDED_BY(mutex_) = 0;         // the last of them that a member has counted
   absl::Status report_status_ ABSL_GUARDED_BY(mutex_);
   bool unsaved_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;

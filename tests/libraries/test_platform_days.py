@@ -39,7 +39,7 @@ class Day:
     def scale_to(self, count):
         while len(self.replicas) < count:
             self.start()
-        time.sleep(30)  # They are then older than a bake, and count toward the size.
+        time.sleep(30)  # allowed-sleep: only clients that are older than a bake count toward the size
 
     def delete(self, name, kill=False):
         with self.replicas.pop(name) as process:
@@ -89,7 +89,7 @@ def a_preempted_replica_holds_nothing(day):
     day.scale_to(6)
     day.roll_out("new")
     day.await_reach("new", 6)
-    time.sleep(7)  # A crash right after the change would be held against the release for longer.
+    time.sleep(7)  # allowed-sleep: a crash within five seconds would be held against the release
     day.delete("pod-0", kill=True)
     assert day.await_end().startswith("completed")
 
@@ -98,7 +98,7 @@ def a_deployment_kills_replicas_after_their_successors_have_started(day):
     day.scale_to(3)
     day.roll_out("new")
     day.await_reach("new", 3)
-    time.sleep(7)
+    time.sleep(7)  # allowed-sleep: a crash within five seconds would be held against the release
     for old in list(day.replicas):
         day.start()
         day.delete(old, kill=True)
@@ -112,7 +112,7 @@ def the_start_that_takes_a_free_place_shows_the_harm(day):
     day.await_reach("crash at a start", 1)
     assert day.having("crash at a start") == [canary["id"]]
     day.delete(canary["id"])
-    time.sleep(10)
+    time.sleep(10)  # allowed-sleep: no status shows when the leader has freed the place
     assert day.modes(day.start()) == ["crash at a start"]
     assert "starts on release 2 were lost" in day.await_end()
 
@@ -175,7 +175,7 @@ def test_a_start_without_a_quorum_gets_the_base(server, cli, tmp_path):
         day.roll_out("new")
         day.await_reach("new", 1)
         day.delete(day.having("new")[0])
-        time.sleep(6)
+        time.sleep(6)  # allowed-sleep: no status shows when the leader has freed the place
         leader = cluster.leader()
         for number, member in enumerate(cluster.members):
             if number != leader:

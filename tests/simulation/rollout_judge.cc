@@ -279,7 +279,7 @@ World::Setup Anywhere(World::Reaction release = nullptr) {
 World::Setup RandomIds(World::Reaction release = nullptr) {
   return {{Platform::kDeployment, Platform::kEcs}, std::move(release)};
 }
-World::Setup Set(bool World::Setup::* field, bool value, World::Setup setup) {
+World::Setup Changed(bool World::Setup::* field, bool value, World::Setup setup) {
   setup.*field = value;
   return setup;
 }
@@ -298,17 +298,17 @@ std::vector<Scenario> GoodDays() {
       {"autoscaling", {With(Autoscale, 70, 130)}, Supervised(), 5},
       {"preemption", {With(Preempt, 0.1, false)}, Supervised(), 10},
       {"jobs beside a deployment", {With(Cron, true, 50), Deploys()}, Supervised(), 5},
-      {"jobs alone", {With(Cron, true, 50)}, Set(&World::Setup::has_pods, false, Supervised())},
+      {"jobs alone", {With(Cron, true, 50)}, Changed(&World::Setup::has_pods, false, Supervised())},
       {"jobs that always fail", {With(Cron, false, 50)}, Supervised(), 20},
       {"background crashes", {With(CrashAtTimes, 4 * 3600)}, Supervised(), 10},
       {"a sick pod", {With(Sicken, 0, false)}, Supervised(), 10},
       {"shared outage", {Outage}, Supervised(), 45},
       {"lost member", {LoseMember}, Supervised()},
       {"needs a restart, gets one", {Deploys({.at = 20})}, Supervised(Causes(Effect::kNeedsRestart, kLive))},
-      {"Spring's client, deployment", {Deploys()}, Set(&World::Setup::fetches, true, Supervised()), 5},
+      {"Spring's client, deployment", {Deploys()}, Changed(&World::Setup::fetches, true, Supervised()), 5},
       {"revert in an outage",
        {With(Sicken, 1, true)},
-       Set(&World::Setup::is_repair, true, Anywhere()),
+       Changed(&World::Setup::is_repair, true, Anywhere()),
        0,
        30},
       {"fix in an outage, no --repair", {With(Sicken, 1, true)}, Supervised(), 10},
@@ -348,13 +348,13 @@ std::vector<Scenario> BadDays() {
       {"unhealthy at 100 %", {}, Anywhere(Causes(kUnhealthy, kAll, kAtFullLoad)), 0, 90},
       {"crash at 100 %", {}, Anywhere(Causes(kCrashes, kAll, kAtFullLoad | kLater))},
       {"one small child", {}, Anywhere(Causes(kCrashes, kChild, kLater))},
-      {"Spring's client, crash", {}, Set(&World::Setup::fetches, true, Supervised(Causes(kCrashes)))},
+      {"Spring's client, crash", {}, Changed(&World::Setup::fetches, true, Supervised(Causes(kCrashes)))},
       {"only unseen clients",
        {[](World& w) { w.harmed_at = 0; }},
-       Set(&World::Setup::has_pods, false, Supervised())},
+       Changed(&World::Setup::has_pods, false, Supervised())},
       {"a revert that is bad",
        {},
-       Set(&World::Setup::is_repair, true, Supervised(Causes(kUnhealthy))),
+       Changed(&World::Setup::is_repair, true, Supervised(Causes(kUnhealthy))),
        0,
        90},
       {"crash at start, failing jobs",

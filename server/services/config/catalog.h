@@ -74,7 +74,7 @@ struct ConfigChain {
   };
   std::vector<Given> given;
   std::vector<Given> not_given;  // These rollouts could reach the client, but do not select it.
-  bool selected_here = false;  // by the rollout of the namespace itself
+  bool selected_here = false;    // by the rollout of the namespace itself
 
   // "tenant/environment/application@number,…".
   std::string Version() const;

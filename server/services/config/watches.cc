@@ -71,7 +71,7 @@ struct ConfigWatches::Client : Watcher {
   std::vector<ConfigChain::Given> given, not_given;
   bool was_answered = false;
   std::unique_ptr<Timer> place_timer;  // while its first answer waits for a place among canaries
-  bool selected = false;  // by the namespace's own rollout
+  bool selected = false;               // by the namespace's own rollout
 
   ConfigWatchStepPtr step;  // under way
   size_t next_part = 0;

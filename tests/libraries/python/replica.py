@@ -24,7 +24,7 @@ signal.signal(signal.SIGTERM, signal.default_int_handler)
 with contextlib.suppress(KeyboardInterrupt), cairn.Client() as client:
     follower = client.follow_config(NAMESPACE, apply, client_id=ID)
     while True:
-        time.sleep(0.5)
+        time.sleep(0.5)  # allowed-sleep: the program's own pace
         if modes[-1] == "crash" or modes[0] == "crash at a start":
             os._exit(1)
         if modes[-1] == "sick":
