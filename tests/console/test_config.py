@@ -158,7 +158,7 @@ def test_a_rollout_shows_live_counts_and_is_completed(console, calls, watch):
     assert calls.items(name) == {"port": "81"}
 
 
-def test_a_rollout_with_a_clock_is_paused_and_stops_at_unhealthy_instances(console, calls, watch):
+def test_a_rollout_with_a_clock_is_paused_and_shows_its_canaries_and_unhealthy_instances(console, calls, watch):
     name = "clock/prod/shop"
     calls.publish(name, {"port": "80"})
     for client in ("a", HTML):
@@ -180,9 +180,11 @@ def test_a_rollout_with_a_clock_is_paused_and_stops_at_unhealthy_instances(conso
     console.expect("ends in")
 
     calls.register({"service": "clocked", "id": HTML, "state": "INSTANCE_STATE_CRITICAL"})
-    console.expect("is aborted", "1 of 2 instances of clocked became unhealthy")
-    assert console.texts(".legend dd") == ["1", "1", "0", "0", "0", "1"]
+    console.expect("1 of 2 canaries are unhealthy")
     console.expect(HTML, within=".finds")
+    assert console.texts(".legend dd") == ["1", "1", "0", "0", "0", "1"]
+    assert report(calls, name, "a", rejected=True)
+    console.expect("is aborted", "roll out release 2 again")
     console.check_clean()
 
 

@@ -134,10 +134,10 @@ def a_repair_reaches_all_replicas_at_once(day):
 
 def a_replica_that_stays_away_ends_at_the_deadline(day):
     day.scale_to(2)
-    day.roll_out("new", "--deadline=40s")
+    day.roll_out("new", "--deadline=45s")
     day.await_reach("new", 1)
     day.delete(day.having("new")[0])
-    assert "aborted: guard: step 1 did not end within 40s: 0 of 1 canaries" in day.await_end()
+    assert "aborted: guard: step 1 did not end within 45s: 0 of 1 canaries" in day.await_end()
 
 
 DAYS = [

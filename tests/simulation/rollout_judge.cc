@@ -178,6 +178,14 @@ Script CutConnections(World& w) {
   }
 }
 
+// A host freezes for good, and the platform replaces its replica after a while.
+Script LoseHost(World& w) {
+  co_await w.UntilSomeTime();
+  Run& run = TakeOut(w, w.Some(0).front()->slot);
+  run.hangs_since = w.now();
+  Add(w, run.space, run.slot, w.Between(35, 55));
+}
+
 // --- What releases do ---
 
 enum class Effect : uint8_t { kRejects, kNeedsRestart, kCrashes, kExits, kFailsProbe, kHangs, kUnhealthy };
@@ -318,6 +326,8 @@ std::vector<Scenario> GoodDays() {
       {"long jobs, wide autoscaling", {With(Cron, true, 900), With(Autoscale, 60, 200)}, Supervised(), 30},
       {"each replica crashes hourly", {With(CrashAtTimes, 3600)}, Supervised(), 15},
       {"a start takes a free place", {CheckFreePlace}, RandomIds()},
+      {"a frozen host is replaced", {LoseHost}, RandomIds(), 20},
+      {"a sick pod, lost member", {With(Sicken, 0, false), LoseMember}, Supervised(), 10},
       {"a proxy cuts connections", {CutConnections}, Supervised()},
   };
 }

@@ -274,11 +274,10 @@ void RenderedFile::Repair(bool is_missing) {
 bool RenderedFile::NeedsRestart() {
   if (config_.start_marker.empty()) return false;
   struct stat marker = {}, target = {};
-  const auto time_of = [](const struct stat& file) {
-    return std::pair(file.st_mtim.tv_sec, file.st_mtim.tv_nsec);
-  };
+  // The target's status changes when it is put in place. Its modification time is older than the check.
   if (lstat(config_.start_marker.c_str(), &marker) == 0 && stat(config_.target.c_str(), &target) == 0 &&
-      time_of(marker) >= time_of(target))
+      std::pair(marker.st_mtim.tv_sec, marker.st_mtim.tv_nsec) >=
+          std::pair(target.st_ctim.tv_sec, target.st_ctim.tv_nsec))
     started_with_ = text_hash_;
   return started_with_ != text_hash_;
 }

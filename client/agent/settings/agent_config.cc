@@ -340,15 +340,20 @@ FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node, const Age
   file.reload_timeout = section.Time("reload-timeout", file.reload_timeout, kShortest, absl::Hours(1));
   file.health_of = section.Text("health-of");
   const auto has_name = [&file](const ServiceConfig& one) {
-    return one.instance.service() == file.health_of;
+    return one.instance.service() == file.health_of && !one.checks.empty();
   };
   if (!file.health_of.empty() && std::ranges::none_of(agent.services, has_name))
     section.Fail("health-of",
-                 absl::StrCat("'", file.health_of, "' is not under services: add it there, with checks"));
+                 absl::StrCat("'", file.health_of,
+                              "' is not under services, or has no checks: add it there, with checks"));
   file.start_marker = section.Text("start-marker");
   if (!file.start_marker.empty() && file.start_marker.front() != '/')
     section.Fail("start-marker",
                  absl::StrCat("'", file.start_marker, "': write the whole path of a file, from / on"));
+  const std::filesystem::path marker = std::filesystem::path(file.start_marker + "/").lexically_normal();
+  if (!file.start_marker.empty() && (file.target + "/").starts_with(marker.string()))
+    section.Fail("start-marker",
+                 "the agent itself changes the target and its folder: name a file that the program writes");
   section.RefuseOthers();
   return file;
 }

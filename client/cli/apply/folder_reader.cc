@@ -57,6 +57,7 @@ void ReadRollout(YamlFile& file, const Node& node, DeclaredConfig* config) {
   options.service_namespace = text("service-namespace");
   options.max_unhealthy = text("max-unhealthy");
   options.within = text("within");
+  config->reverts_repair = !section.Has("repair") || section.Flag("repair");
   options.deadline = text("deadline");
   options.require_restart = section.Flag("require-restart");
   if (section.Has("max-rejected"))

@@ -98,7 +98,12 @@ int Start(Session& session, const StartArguments& arguments) {
     request.set_to(arguments.to);
     *request.mutable_rollout() = *std::move(plan);
     response = RollBack(session, request, arguments.secrets, arguments.publication.yes);
-    if (!session.json())
+    v1::GetReleaseRequest earlier;
+    earlier.set_namespace_(request.namespace_());
+    earlier.set_number(arguments.to);
+    earlier.set_withhold_secrets(true);
+    const auto found = ConfigClient(session.client()).GetRelease(earlier);
+    if (!session.json() && !(found.ok() && found->release().state() == v1::RELEASE_STATE_ABORTED))
       session.Note(absl::StrCat("in an outage, reach all clients at once: cairn config rollback ",
                                 request.namespace_(), " ", arguments.to, " --abort-rollout"));
   } else {
@@ -161,7 +166,7 @@ void AddStart(CLI::App& rollout, Action* action) {
                       "Abort when a step has not ended after this time, as in 1h");
   command
       ->add_flag("--repair", arguments->options.repair,
-                 "It ends an outage: skip the steps, unless most clients are healthy")
+                 "It ends an outage: skip the steps, unless most clients have been healthy for a minute")
       ->needs(bake);
   command
       ->add_flag("--require-restart", arguments->options.require_restart,

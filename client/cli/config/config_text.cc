@@ -356,6 +356,7 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
         absl::StrCat(guard.min_applied_percent(), " % applied within ", guard.within_s(), " s of each step"));
   }
   for (std::string& limit : LimitsOnFaults(guard)) rules.push_back(std::move(limit));
+  if (rollout.plan().requires_restart()) rules.emplace_back("a restart must prove the release");
   PrintField(out, "guard", absl::StrJoin(rules, ", "));
   PrintField(out, "clients", ProgressText(rollout));
   PrintField(out, "canaries", CanariesText(rollout));

@@ -65,10 +65,10 @@ absl::StatusOr<v1::RolloutPlan> PlanOf(const RolloutOptions& options) {
     return absl::InvalidArgumentError("--step is required, unless --bake is given");
   if (!options.deadline.empty()) {
     const absl::Duration deadline = PeriodOrZero(options.deadline);
-    if (deadline <= absl::Seconds(plan.bake_s()) || deadline > absl::Hours(30 * 24)) {
+    if (deadline < absl::Seconds(plan.bake_s() + 30) || deadline > absl::Hours(30 * 24)) {
       return absl::InvalidArgumentError(
           absl::StrCat("--deadline ", Quoted(options.deadline),
-                       " is not a time above the bake and up to 30d: write it like 45m or 1d"));
+                       " is not a time from 30s above the bake up to 30d: write it like 45m or 1d"));
     }
     plan.set_deadline_s(static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(deadline, absl::Seconds(1)))));
   }

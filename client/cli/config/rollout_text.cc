@@ -111,8 +111,9 @@ std::string CanariesText(const v1::Rollout& rollout) {
 std::string AdviceAfterAbort(const v1::Rollout& rollout) {
   if (rollout.state() != v1::ROLLOUT_STATE_ABORTED || rollout.moved_by() != "guard") return "";
   return absl::StrCat(
-      "clients have the earlier release again; restart those that are down. Correct the release. If the "
-      "cause lay elsewhere, start the rollout again with --to ",
+      "clients have the earlier release again; restart those that are down, or that cairn config clients "
+      "lists as needing it. Correct the release. If the cause lay elsewhere, start the rollout again with "
+      "--to ",
       rollout.target(), " in place of the draft");
 }
 

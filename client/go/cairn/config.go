@@ -253,6 +253,7 @@ func (s *configSource) startReport(ctx context.Context, m *member) <-chan struct
 	// The stream's context carries a token that may have expired, so the report only shares its end.
 	ctx, s.stopReport = context.WithCancel(withoutValues{ctx})
 	verdict, config, ended := s.verdict, s.received, make(chan struct{})
+	s.client.health.noteSecrets(verdict.Namespace, config) // also for a follower without an id, which sends no report
 	go func() {
 		changed := s.deliver(ctx, m, verdict, config)
 		close(ended)
@@ -275,9 +276,10 @@ func (s *configSource) deliver(
 	complained := false
 	for pause := firstPause; verdict.ClientId != "" && ctx.Err() == nil; pause = backOff(ctx, pause) {
 		health, changed := s.client.health.latest()
+		secrets := s.client.health.noteSecrets(verdict.Namespace, config)
 		counted := false
 		err := s.client.callMember(ctx, m, within(s.client.options.Timeout, func(ctx context.Context, m *member) error {
-			response, err := api.NewConfigClient(m.conn).ReportConfig(ctx, health.addTo(verdict, config))
+			response, err := api.NewConfigClient(m.conn).ReportConfig(ctx, health.addTo(verdict, config, secrets))
 			counted = response.GetCounted()
 			return err
 		}))

@@ -16,8 +16,9 @@ type restartError string
 func (e restartError) Error() string { return "needs a restart: " + string(e) }
 
 // SetUnhealthy says that the program does not work at present. That holds the step of a rollout which has reached one
-// of the client's configurations, until SetHealthy. Operators see why.
-func (c *Client) SetUnhealthy(why string) { c.health.set(healthState{true, why}) }
+// of the client's configurations, until SetHealthy. Operators see why. If one configuration has had a secret, they see
+// it only at those with secrets, where members protect it.
+func (c *Client) SetUnhealthy(why string) { c.health.set(healthState{isUnhealthy: true, why: why}) }
 
 // SetHealthy takes back SetUnhealthy.
 func (c *Client) SetHealthy() { c.health.set(healthState{}) }
@@ -27,15 +28,19 @@ type healthState struct {
 	why         string
 }
 
-// addTo returns the report with this health. The secrets are those of config.
-func (h healthState) addTo(verdict *api.ReportConfigRequest, config *Config) *api.ReportConfigRequest {
+// addTo returns the report with this health. secrets are all that the client has had.
+func (h healthState) addTo(verdict *api.ReportConfigRequest, config *Config, secrets *Config) *api.ReportConfigRequest {
 	if !h.isUnhealthy {
 		return verdict
 	}
 	report := proto.Clone(verdict).(*api.ReportConfigRequest)
 	report.Unhealthy = proto.Bool(true)
-	if !report.Rejected {
-		report.Reason = plainText(config.withoutSecrets(h.why), maxNoteBytes)
+	switch {
+	case report.Rejected:
+	case len(secrets.secrets) > 0 && len(config.secrets) == 0:
+		report.Reason = "withheld, because the program has secrets of another configuration"
+	default:
+		report.Reason = plainText(secrets.withoutSecrets(h.why), maxNoteBytes)
 	}
 	return report
 }
@@ -44,7 +49,8 @@ func (h healthState) addTo(verdict *api.ReportConfigRequest, config *Config) *ap
 type programHealth struct {
 	mutex   sync.Mutex
 	state   healthState
-	changed chan struct{} // is closed at the next change; nil while nobody waits
+	secrets map[string]string // the latest value of each secret, by namespace and key
+	changed chan struct{}     // is closed at the next change; nil while nobody waits
 }
 
 func (h *programHealth) set(state healthState) {
@@ -64,4 +70,21 @@ func (h *programHealth) latest() (healthState, <-chan struct{}) {
 		h.changed = make(chan struct{})
 	}
 	return h.state, h.changed
+}
+
+// noteSecrets remembers the secrets of config, and returns those of all configurations as one.
+func (h *programHealth) noteSecrets(namespace string, config *Config) *Config {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	if h.secrets == nil {
+		h.secrets = map[string]string{}
+	}
+	for key := range config.secrets {
+		h.secrets[namespace+" "+key] = config.Values[key]
+	}
+	all := &Config{Values: map[string]string{}, secrets: map[string]bool{}}
+	for key, value := range h.secrets {
+		all.Values[key], all.secrets[key] = value, true
+	}
+	return all
 }

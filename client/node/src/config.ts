@@ -80,7 +80,7 @@ export class ConfigFollower extends Follower<TypedConfig> {
 
   /** Says that the program does not work at present. That holds a rollout's step until `setHealthy`. */
   setUnhealthy(why: string): void {
-    this.#setHealth(plainLine(withoutSecrets(why, this.current)));
+    this.#setHealth(plainLine(withoutSecrets(String(why), this.current)));
   }
 
   setHealthy(): void {
@@ -179,7 +179,7 @@ export class ConfigFollower extends Follower<TypedConfig> {
       const answer = await this.#options.apply?.(config);
       if (answer instanceof NeedsRestart) {
         report.needsRestart = true;
-        report.reason = plainLine(withoutSecrets(answer.why, config));
+        report.reason = plainLine(withoutSecrets(String(answer.why), config));
       }
     } catch (error) {
       report.rejected = true;

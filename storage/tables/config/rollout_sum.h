@@ -91,8 +91,10 @@ class RolloutSum {
   const std::map<uint64_t, cairn::internal::ConfigDeparture>& departures() const { return departures_; }
   // The number of clients that have left, and are neither back nor lost.
   uint32_t undecided() const {
-    return static_cast<uint32_t>(
-        std::ranges::count_if(departures_, [this](const auto& one) { return IsUndecided(one.second); }));
+    return static_cast<uint32_t>(std::ranges::count_if(departures_, [this](const auto& one) {
+      return IsUndecided(one.second) &&
+             one.second.attempt() != cairn::internal::ConfigDeparture::START_WITHOUT;
+    }));
   }
   // Counts everything that could speak against a promotion.
   uint32_t faults() const { return rejected_ + lost_ + unhealthy_ + undecided(); }

@@ -72,6 +72,8 @@ def test_a_revert_with_a_bake_arrives_by_itself_while_the_service_is_down(folder
     for values in ("pool: 5", "pool: 0"):
         folder.declare_shop(values)
         folder.apply()
+    folder.declare_shop("pool: 5", rollout=BAKE | {"repair": False})
+    assert "healthy for a minute" not in folder.apply("--dry-run")
     folder.declare_shop("pool: 5", rollout=BAKE | {"service": "shop", "deadline": "2h"})
     assert "the repair skipped its steps" in folder.apply("--wait")
     assert folder.values() == {"pool": "5"}

@@ -86,7 +86,7 @@ def test_a_file_needs_a_restart_until_its_program_has_started_on_that_text(cairn
 
     def restart():
         marker.touch()
-        os.utime(marker, ns=(0, target.stat().st_mtime_ns))
+        os.utime(marker, ns=(0, target.stat().st_ctime_ns))
 
     cairn("config", "set", name, "pool", "5")
     start_agent(agent, name, **{"start-marker": str(marker)})

@@ -5590,7 +5590,7 @@ type RolloutPlan struct {
 	// if there is none. Without a limit on rejections `max_rejected` is 0, and without one on lost clients
 	// `max_lost_percent` is 10.
 	BakeS uint32 `protobuf:"varint,3,opt,name=bake_s,json=bakeS,proto3" json:"bake_s,omitempty"`
-	// A step that has not ended after this time aborts the rollout. It must exceed `bake_s` and the guard's `within_s`; up to 30
+	// A step that has not ended after this time aborts the rollout. It is 30 seconds above `bake_s` and `within_s`, or more, up to 30
 	// days. Not set = three times `bake_s` and ten minutes, without the time in which the step waits for a person. A plan without
 	// `bake_s` then has no deadline.
 	DeadlineS *uint32 `protobuf:"varint,4,opt,name=deadline_s,json=deadlineS,proto3,oneof" json:"deadline_s,omitempty"`
@@ -5714,7 +5714,7 @@ type Rollout struct {
 	// Of rejections, some.
 	Rejections []string `protobuf:"bytes,15,rep,name=rejections,proto3" json:"rejections,omitempty"`
 	// Who promoted, completed or aborted it last, as the client said: nobody has checked it. "guard" = its guard; "bake" = its
-	// clock; empty = nobody has yet, or did not say.
+	// clock; "repair" = RolloutPlan.repair; empty = nobody has yet, or did not say.
 	MovedBy string `protobuf:"bytes,16,opt,name=moved_by,json=movedBy,proto3" json:"moved_by,omitempty"`
 	// Of the selected, who was sent the target in this step and left without a report, as clients do that crash on it. They
 	// count from some seconds after they have left, until they are back or report, or the next step begins.

@@ -71,7 +71,7 @@ class ConfigFollower(Follower[Config]):
 
     def set_unhealthy(self, why: str) -> None:
         """Says that the program does not work at present. That holds a rollout's step until `set_healthy`."""
-        self._set_health(plain_text(without_secrets(why, self.current)))
+        self._set_health(plain_text(without_secrets(str(why), self.current)))
 
     def set_healthy(self) -> None:
         self._set_health(None)
@@ -198,7 +198,9 @@ class ConfigFollower(Follower[Config]):
             reason = plain_text(without_secrets(str(error), config) or type(error).__name__)
             log.warning("rejected release %d: %s (%s)", config.release, self._loggable(reason), self._name)
             return reason
-        self._restart = plain_text(without_secrets(answer.why, config)) if isinstance(answer, NeedsRestart) else None
+        self._restart = (
+            plain_text(without_secrets(str(answer.why), config)) if isinstance(answer, NeedsRestart) else None
+        )
         self._publish(config)
         return None
 

@@ -94,7 +94,7 @@ RolloutGroups SumGroups(const std::vector<const internal::ConfigTotals*>& all_to
     memory.set_had_instances(memory.had_instances() || counts.with_instance() > 0);
     memory.set_had_fetchers(memory.had_fetchers() || counts.fetching() > 0);
     memory.set_had_others(memory.had_others() || counts.without_instance() > 0);
-    memory.set_crashed_without(std::max(memory.crashed_without(), counts.crashed_without()));
+
     // A canary may have left before any count showed its share.
     if (memory.had_canary()) memory.set_share(std::max(memory.share(), 1U));
   }

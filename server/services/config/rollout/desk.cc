@@ -14,6 +14,28 @@ constexpr absl::Duration kLookInterval = absl::Seconds(1);
 // By then, the clients of a member that is gone have reported to others.
 constexpr absl::Duration kClientsComeBack = absl::Seconds(5);
 
+// Only a namespace without clients needs the look, because members count no client that the rollout cannot
+// reach.
+std::set<uint64_t> UnreachableGroups(const ConfigCatalog& catalog, const ConfigNamespace& rollout) {
+  std::set<uint64_t> groups;
+  for (const internal::ConfigRunMemory& memory : rollout.RolloutProgress().namespaces())
+    groups.insert(memory.group());
+  for (const auto& [member, totals] : rollout.totals) {
+    for (const internal::ConfigRunCounts& counts : totals.namespaces()) {
+      if (counts.clients() > 0) groups.erase(counts.group());
+    }
+  }
+  for (auto next = catalog.namespaces().begin(); next != catalog.namespaces().end() && !groups.empty();
+       ++next) {
+    const uint64_t group = ConfigGroupHash(next->first);
+    if (groups.contains(group) &&
+        std::ranges::count(catalog.ChainFor(next->first, {}).not_given, rollout.head.rollout().id(),
+                           &ConfigChain::Given::rollout) > 0)
+      groups.erase(group);
+  }
+  return groups;
+}
+
 }  // namespace
 
 RolloutDesk::RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, Clients clients,
@@ -160,13 +182,19 @@ bool RolloutDesk::GatherTotals(RolloutFacts& facts) {
 }
 
 bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
-  const absl::Duration now = kernel_.loop().Now(), age = led.before + now - led.since;
+  const absl::Duration now = kernel_.loop().Now();
+  // The time for `min_applied_percent` begins when the canaries are named.
+  if (rollout.guard.names_canaries() && !rollout.HasNamedStep() &&
+      (rollout.RolloutProgress().had_clients() || now - led.since < kClientsComeBack))
+    led.before = led.since - now;
+  const absl::Duration age = led.before + now - led.since;
   RolloutFacts facts{rollout, led.timers, now, now - led.since};
   const bool has_settled = !led.was_taken_over || now - led.since >= kClientsComeBack;
   const bool reaches_members = GatherTotals(facts) && has_settled;
   if (!reaches_members) led.missed_member_at = now;
   facts.has_fresh_counts = facts.has_fresh_counts && reaches_members;
   facts.may_lack_clients = now - led.missed_member_at < config_limits::kTakenForLost;
+  facts.unreachable_groups = UnreachableGroups(catalog_, rollout);
   facts.has_overdue_instances = has_overdue_ && has_overdue_(rollout.guard);
   // `min_applied_percent` is judged once in a step. It waits for clients that have just left, which may come
   // back.

@@ -28,8 +28,8 @@ bool AnyMember(const ConfigNamespace& name_space, const Predicate& holds) {
 
 // An entry must stay until each member has dropped its departure. Otherwise it would be counted twice.
 // Returns the number of dropped entries.
-uint32_t DropOldest(const std::set<uint64_t>& still_named,
-                    google::protobuf::RepeatedPtrField<ConfigDeparture>& list) {
+uint32_t DropSurplus(const std::set<uint64_t>& still_named,
+                     google::protobuf::RepeatedPtrField<ConfigDeparture>& list) {
   constexpr auto kKept = static_cast<int>(config_limits::kGoneNamed);
   if (list.size() <= kKept) return 0;
   const auto dropped = std::stable_partition(
@@ -55,18 +55,18 @@ void CountCrash(const ConfigDeparture& crash, int change, ConfigRolloutProgress*
   const auto known = std::ranges::find(groups, crash.group(), &internal::ConfigRunMemory::group);
   internal::ConfigRunMemory& memory = known == groups.end() ? *groups.Add() : *known;
   memory.set_group(crash.group());
+  if (crash.attempt() == ConfigDeparture::START_WITHOUT)
+    return memory.set_crashed_without(memory.crashed_without() + change);
   memory.set_crashes(memory.crashes() + change);
   if (crash.attempt() == ConfigDeparture::APPLY) memory.set_apply_crashes(memory.apply_crashes() + change);
   if (crash.attempt() == ConfigDeparture::START) memory.set_start_crashes(memory.start_crashes() + change);
 }
 
-void RememberUnhealthy(const ConfigNamespace& name_space, ConfigRolloutProgress* progress) {
-  std::set<uint64_t> known(progress->was_unhealthy().begin(), progress->was_unhealthy().end());
-  for (const auto& [member, totals] : name_space.totals) {
-    for (const uint64_t instance : totals.unhealthy_by()) {
-      if (known.size() < config_limits::kGoneNamed && known.insert(instance).second)
-        progress->add_was_unhealthy(instance);
-    }
+void AddHashes(const google::protobuf::RepeatedField<uint64_t>& more,
+               google::protobuf::RepeatedField<uint64_t>& list) {
+  std::set<uint64_t> known(list.begin(), list.end());
+  for (const uint64_t hash : more) {
+    if (known.size() < config_limits::kGoneNamed && known.insert(hash).second) list.Add(hash);
   }
 }
 
@@ -105,7 +105,7 @@ internal::ConfigRolloutMove MoveOf(const ConfigNamespace& name_space, internal::
   move.set_kind(kind);
   move.set_id(name_space.head.rollout().id());
   move.set_step(name_space.head.rollout().step());
-  move.set_author(aborts ? "guard" : kBakeAuthor);
+  move.set_author(aborts ? "guard" : kind == internal::ConfigRolloutMove::COMPLETE ? "repair" : kBakeAuthor);
   move.set_reason(!aborts
                       ? reason
                       : absl::StrCat("guard: ", reason,
@@ -156,7 +156,7 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   Decision decision;
   if (verdict.kind == RolloutVerdict::kAborts)
     return {.move = MoveOf(name_space, internal::ConfigRolloutMove::ABORT, verdict.why, verdict.group)};
-  if (verdict.kind == RolloutVerdict::kCompletes && !name_space.head.rollout().has_paused_by())
+  if (verdict.kind == RolloutVerdict::kCompletes)
     return {.move = MoveOf(name_space, internal::ConfigRolloutMove::COMPLETE, verdict.why)};
 
   const storage::RolloutSum sum = name_space.RolloutTotals();
@@ -164,7 +164,10 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   ConfigRolloutProgress progress = noted;
   progress.mutable_namespaces()->Assign(verdict.memory.begin(), verdict.memory.end());
   DecideDepartures(name_space, sum, &progress);
-  RememberUnhealthy(name_space, &progress);
+  for (const auto& [member, totals] : name_space.totals) {
+    AddHashes(totals.unhealthy_by(), *progress.mutable_was_unhealthy());
+    AddHashes(totals.unhealthy_before(), *progress.mutable_unhealthy_before());
+  }
   name_space.Fetchers().Remember(&progress);
   const bool has_deadline = conditions.deadline > absl::ZeroDuration();
   if (name_space.bake_s > 0 || has_deadline) EnterStep(name_space.head.rollout().step(), &progress);
@@ -199,7 +202,8 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
     if (!undecided.emplace(departure.run(), since).second) return;
     const bool is_lost = watched_ - since >= config_limits::kTakenForLost;
     if (!is_lost) *progress->add_departures() = departure;
-    if (is_lost && (departure.again() || !sum.IsLost(departure.client())) &&
+    if (is_lost && departure.attempt() != ConfigDeparture::START_WITHOUT &&
+        (departure.again() || !sum.IsLost(departure.client())) &&
         newly_lost.insert(departure.client()).second)
       AddLoss(departure, progress);
     if (!is_lost || !departure.has_attempt()) return;
@@ -212,8 +216,8 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
     for (const ConfigDeparture& departure : totals.departures()) decide(departure);
   }
   departed_at_ = std::move(undecided);
-  progress->set_earlier_lost(progress->earlier_lost() + DropOldest(named, lost));
-  DropOldest(named, crashes);
+  progress->set_earlier_lost(progress->earlier_lost() + DropSurplus(named, lost));
+  DropSurplus(named, crashes);
 }
 
 void RolloutPilot::EnterStep(uint32_t step, ConfigRolloutProgress* progress) {
@@ -275,6 +279,9 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamesp
   const RolloutVerdict& verdict = conditions.verdict;
   v1::RolloutWait wait =
       WhyTheClockStands(name_space, sum, conditions.reaches_members, progress->had_clients());
+  // In the first seconds, the members may only not have counted their clients yet.
+  if (wait == v1::ROLLOUT_WAIT_NO_CLIENT && name_space.guard.names_canaries() && watched_ < settled_at_)
+    wait = v1::ROLLOUT_WAIT_MEMBER;
   const bool bakes = wait == v1::ROLLOUT_WAIT_UNSPECIFIED;
   const absl::Duration bake = absl::Seconds(name_space.bake_s);
   if (std::exchange(was_baking_, bakes) && bakes) baked_ = std::min(baked_ + passed, bake);
@@ -323,12 +330,13 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::WatchDeadline(const Con
   progress->set_excused_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(excused_)));
   if (!progress->nears_deadline() || waited_ < conditions.deadline) return std::nullopt;
   const bool has_cause = verdict.kind != RolloutVerdict::kReady;
-  const std::string cause =
-      has_cause                                          ? verdict.why
-      : name_space.bake_s == 0                           ? "nobody promoted it"
-      : progress->wait() == v1::ROLLOUT_WAIT_MEMBER      ? "a member did not count its clients"
-      : progress->wait() == v1::ROLLOUT_WAIT_NOT_APPLIED ? "clients did not apply the release"
-                                                         : "its bake was delayed";
+  const std::string cause = has_cause                ? verdict.why
+                            : name_space.bake_s == 0 ? "nobody promoted it"
+                            : progress->wait() == v1::ROLLOUT_WAIT_MEMBER
+                                ? "a member did not count its clients"
+                            : progress->wait() == v1::ROLLOUT_WAIT_NOT_APPLIED
+                                ? "clients did not apply the release"
+                                : "its bake was delayed, so give it a longer deadline";
   const std::string why = absl::StrCat("step ", name_space.head.rollout().step() + 1, " did not end within ",
                                        absl::FormatDuration(conditions.deadline), ": ", cause);
   if (name_space.repair)

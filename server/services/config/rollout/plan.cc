@@ -11,6 +11,8 @@ namespace cairn::server {
 namespace {
 
 constexpr double kImpliedPercent = 10;
+// A step also needs time to name its canaries, and for fresh counts at its end.
+constexpr uint32_t kTimeBesideBakeS = 30;
 
 bool SelectsEverybody(const v1::RolloutStep& step) {
   return std::any_of(step.selectors().begin(), step.selectors().end(), [](const v1::RolloutSelector& one) {
@@ -69,10 +71,12 @@ absl::Status CompletePlan(v1::RolloutPlan* plan) {
     return absl::InvalidArgumentError(
         absl::StrCat("a step bakes for at most 7 days, and not for ", plan->bake_s(), " seconds"));
   }
-  if (plan->has_deadline_s() && (plan->deadline_s() <= std::max(plan->bake_s(), plan->guard().within_s()) ||
-                                 plan->deadline_s() > config_limits::kMaxDeadlineS))
+  if (plan->has_deadline_s() &&
+      (plan->deadline_s() < std::max(plan->bake_s(), plan->guard().within_s()) + kTimeBesideBakeS ||
+       plan->deadline_s() > config_limits::kMaxDeadlineS))
     return absl::InvalidArgumentError(
-        "a step's deadline must be longer than its bake and the guard's within_s, and at most 30 days");
+        "a step's deadline must be at least 30 seconds above its bake and its time to apply, and at most 30 "
+        "days");
   if ((plan->repair() || plan->requires_restart()) && plan->bake_s() == 0)
     return absl::InvalidArgumentError("repair and requires_restart need a bake");
   DropMarks(plan);

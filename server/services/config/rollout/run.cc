@@ -95,7 +95,7 @@ void RolloutRun::ObserveTarget(const ConfigNamespace& rollout, const RolloutClie
 void RolloutRun::TakeOver(const ConfigDeparture& departure, absl::Duration moved_at) {
   if (!target_at.has_value()) return;
   target_at = std::min(*target_at, moved_at - absl::Seconds(departure.well_s()));
-  was_unhealthy_before = !departure.has_well_s() && health != Health::kHealthy;
+  was_unhealthy_before = was_unhealthy_before || (!departure.has_well_s() && health != Health::kHealthy);
 }
 
 void RolloutRun::End(uint32_t bake_s, absl::Duration now) {
@@ -121,18 +121,21 @@ uint64_t RolloutRun::Order(uint32_t tie_break, absl::Duration now) const {
   return rank << 32 | tie_break;
 }
 
+void RolloutRun::CountAge(uint32_t bake_s, absl::Duration now, internal::ConfigRunCounts& counts) const {
+  const absl::Duration bake = absl::Seconds(bake_s), here = now - opened_at;
+  const bool is_counted_once = is_start || here >= (only_fetches ? kTimeToReport : kMoveIsOver);
+  counts.set_steady(counts.steady() + (is_older_than_rollout && HealthyFor(now) >= bake && is_counted_once));
+  counts.set_lasting(counts.lasting() +
+                     (here >= bake || (is_older_than_rollout && !is_start) || last_instance.has_value()));
+}
+
 void RolloutRun::Count(uint32_t bake_s, absl::Duration now, bool is_forgiven,
                        internal::ConfigRunCounts& counts) const {
-  const absl::Duration bake = absl::Seconds(bake_s),
-                       age = is_start ? now - opened_at : absl::InfiniteDuration();
   const bool is_healthy = health == Health::kHealthy, has_instance = last_instance.has_value();
   if (!ended_at.has_value()) {
+    CountAge(bake_s, now, counts);
     counts.set_clients(counts.clients() + 1);
-    counts.set_steady(counts.steady() +
-                      (is_older_than_rollout && HealthyFor(now) >= bake &&
-                       (is_start || now - opened_at >= (only_fetches ? kTimeToReport : kMoveIsOver))));
     counts.set_fetching(counts.fetching() + only_fetches);
-    counts.set_lasting(counts.lasting() + (age >= bake || has_instance));
     counts.set_settled(counts.settled() + (HealthyFor(now) >= absl::Minutes(1)));
     counts.set_with_instance(counts.with_instance() + (is_older_than_rollout && has_instance));
     counts.set_without_instance(counts.without_instance() + (is_older_than_rollout && !has_instance));
@@ -155,7 +158,7 @@ void RolloutRun::Count(uint32_t bake_s, absl::Duration now, bool is_forgiven,
   counts.set_unhealthy(counts.unhealthy() + has_turned);
   counts.set_harmed(counts.harmed() + (has_turned && stays && health == Health::kUnhealthy && !is_booting));
   counts.set_needing_restart(counts.needing_restart() + needs_restart);
-  counts.set_minute_old(counts.minute_old() + (age >= absl::Minutes(1)));
+  counts.set_minute_old(counts.minute_old() + (!is_start || now - opened_at >= absl::Minutes(1)));
   counts.set_survivors(counts.survivors() + (attempt != ConfigDeparture::START && now >= attempt_ends &&
                                              !owes_report_since.has_value()));
   counts.set_started(counts.started() + (attempt == ConfigDeparture::START && !ended_at.has_value()));

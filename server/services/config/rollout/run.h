@@ -27,6 +27,8 @@ struct RolloutRun {
   // Adds the run to the counts of its namespace. `is_forgiven`: the user's own limit tolerates its earlier
   // loss.
   void Count(uint32_t bake_s, absl::Duration now, bool is_forgiven, internal::ConfigRunCounts& counts) const;
+  // The part of Count() that gives the namespace its size.
+  void CountAge(uint32_t bake_s, absl::Duration now, internal::ConfigRunCounts& counts) const;
   // The leader names the client with the lowest order first.
   uint64_t Order(uint32_t tie_break, absl::Duration now) const;
   absl::Duration HealthyFor(absl::Duration now) const;
@@ -54,7 +56,7 @@ struct RolloutRun {
   std::optional<absl::Duration> ended_at = {};
   absl::Duration missed_until = {};  // The step counts it as missing until then.
   enum class Fate : uint8_t { kClosed, kUndecided, kCrashed } fate = Fate::kClosed;
-  std::optional<uint32_t> starts_at_hang = {};  // It hangs until its namespace has more starts on the target.
+  uint32_t starts_before_hang = 0;  // If it hangs, a further start on the target replaces it.
 
  private:
   void ObserveTarget(const ConfigNamespace& rollout, const RolloutClient& client, absl::Duration now);

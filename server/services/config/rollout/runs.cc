@@ -31,7 +31,7 @@ void AddShare(const ConfigNamespace& rollout, const RolloutClient& client, const
   const uint32_t share = rollout.selection->ShareOf(record.step(), client.identity);
   counts.set_shares(counts.shares() + share);
   if (share == 0 || client.is_selected) return;
-  // A step's canaries follow the hash, so that they agree in all namespaces. A further one is the newest
+  // A step's canaries follow the hash, so that they agree in all namespaces. A refill takes the newest
   // client.
   constexpr int64_t kYearS = int64_t{366} * 86'400;
   const int64_t age_s =
@@ -57,6 +57,7 @@ class RolloutRuns::Tally {
         continue;  // Its own answers are outdated if the run has left it since.
       elsewhere_.insert(said.returned().begin(), said.returned().end());
       const internal::ConfigRolloutProgress& progress = said.progress();
+      unhealthy_before_.insert(progress.unhealthy_before().begin(), progress.unhealthy_before().end());
       for (const auto* list :
            {&said.departures(), &progress.departures(), &progress.lost(), &progress.crashes()}) {
         for (const internal::ConfigDeparture& one : *list) missed_.insert({one.run(), one.second_run()});
@@ -65,7 +66,7 @@ class RolloutRuns::Tally {
   }
 
   void CountAll(const std::vector<RolloutClient>& clients) {
-    ++state_.counts;
+    if (++state_.counts == 1) state_.missed_start = rollout_.totals.contains(totals_.member_id());
     for (const RolloutClient& client : clients) CountPresent(client);
     state_.runs = state_.rejections = 0;
     for (auto next = state_.clients.begin(); next != state_.clients.end();)
@@ -103,7 +104,10 @@ class RolloutRuns::Tally {
       return;
     }
     auto [record, run] = owner_.Follow(rollout_, client);
-    run.counted = state_.counts;
+    run.is_older_than_rollout = run.is_older_than_rollout && !state_.missed_start;
+    if (std::exchange(run.counted, state_.counts) == 0 && unhealthy_before_.contains(client.run))
+      run.was_unhealthy_before = true;
+    if (names_canaries_ && !client.is_silent) run.starts_before_hang = starts_[record.group];
     if (const auto moved = sum_.departures().find(client.run);
         moved != sum_.departures().end() && !run.is_start)
       run.TakeOver(moved->second, client.opened_at);
@@ -137,6 +141,8 @@ class RolloutRuns::Tally {
       shown.set_namespace_(client.name_space);
       shown.set_id(client.identity.id);
     }
+    if (run.was_unhealthy_before && HasRoom(totals_.unhealthy_before(), kGoneNamed))
+      totals_.add_unhealthy_before(client.run);
     if (!rejects) return CountCanary(record, run, !judges_crashes_ && sum_.IsLost(client.client));
     counts.set_clients(counts.clients() + 1);
     counts.set_rejecting(counts.rejecting() + 1);
@@ -183,8 +189,10 @@ class RolloutRuns::Tally {
     if (run.only_fetches && !run.ended_at.has_value()) EndFetcher(record, run);
     if (!run.ended_at.has_value())
       return !run.only_fetches && now_ - run.seen_at < 2 * config_limits::kTakenForLost;
-    const bool is_back = elsewhere_.contains(hash) || (run.fate == Fate::kCrashed && names_canaries_ &&
-                                                       !run.only_fetches && !sum_.HasCrashed(hash));
+    const bool is_back =
+        elsewhere_.contains(hash) ||
+        (run.fate == Fate::kCrashed && names_canaries_ && !run.only_fetches && !sum_.HasCrashed(hash) &&
+         HasRoom(rollout_.RolloutProgress().crashes(), kGoneNamed));
     if (is_back || (run.fate == Fate::kUndecided && owner_.closed_.contains(hash))) {
       record.instance = {};
       run.fate = Fate::kClosed;
@@ -192,8 +200,8 @@ class RolloutRuns::Tally {
     }
     if (run.fate == Fate::kUndecided) ListDeparture(client, record, hash, run);
     if (run.fate != Fate::kClosed && run.is_silent && judges_crashes_) {
-      run.starts_at_hang = std::min(run.starts_at_hang.value_or(UINT32_MAX), starts_[record.group]);
-      run.is_silent = starts_[record.group] <= *run.starts_at_hang;
+      run.starts_before_hang = std::min(run.starts_before_hang, starts_[record.group]);
+      run.is_silent = starts_[record.group] <= run.starts_before_hang;
       if (run.is_silent) return true;
     }
     run.is_silent = false;
@@ -209,8 +217,7 @@ class RolloutRuns::Tally {
                                                    now_ - run.health_since > kShortFailure);
     run.End(rollout_.bake_s, now_);
     run.fate = has_died ? Fate::kCrashed : Fate::kClosed;
-    internal::ConfigRunCounts& ended = state_.ended[record.group];
-    ended.set_dead_fetchers(ended.dead_fetchers() + has_died);
+    state_.dead_fetchers[record.group] += has_died;
     if (!has_died) record.instance = {.was_healthy = record.instance.was_healthy};
   }
 
@@ -237,7 +244,9 @@ class RolloutRuns::Tally {
   void CountMissing(const Client& record) {
     bool has_left = false;
     for (const auto& [hash, run] : record.runs) {
-      if (!run.ended_at.has_value()) continue;
+      if (!run.ended_at.has_value() || !run.target_at.has_value()) continue;
+      // The release may have ended it before the first count.
+      if (run.counted == 0) run.CountAge(rollout_.bake_s, *run.ended_at, GroupOf(record.group));
       if (run.is_silent) return CountCanary(record, run, /*is_forgiven=*/false);
       has_left = has_left || (!run.needs_restart && (judges_crashes_ || run.fate == Fate::kClosed));
     }
@@ -296,7 +305,7 @@ class RolloutRuns::Tally {
   void ListNamespaces() {
     totals_.set_names_seen(rollout_.canaries.serial());
     totals_.set_was_applied(state_.was_applied);
-    for (const auto& [group, ended] : state_.ended) GroupOf(group).MergeFrom(ended);
+    for (const auto& [group, dead] : state_.dead_fetchers) GroupOf(group).set_dead_fetchers(dead);
     const size_t each = rollout_.HasNamedStep()
                             ? 1
                             : std::clamp<size_t>(kGoneNamed / std::max<size_t>(groups_.size(), 1), 1,
@@ -324,7 +333,7 @@ class RolloutRuns::Tally {
              judges_crashes_ = rollout_.guard.lost_limit_is_implied();
   const storage::RolloutSum sum_ = rollout_.RolloutTotals();
   bool has_candidates_ = false;
-  std::set<uint64_t> missed_, returned_, elsewhere_, lost_selected_;
+  std::set<uint64_t> missed_, returned_, elsewhere_, lost_selected_, unhealthy_before_;
   absl::flat_hash_set<std::string> instance_ids_;
   std::map<std::string, std::string> rejections_;  // by key
   std::map<uint64_t, uint32_t> starts_;            // by group, at all members
@@ -365,7 +374,7 @@ std::pair<RolloutRuns::Client&, RolloutRun&> RolloutRuns::Follow(const ConfigNam
   record.id = client.instance_id;
   record.group = ConfigGroupHash(client.name_space);
   record.may_be_named = client.name_space == rollout.name;
-  const bool is_older = !client.is_start || client.opened_at <= state.began_at;
+  const bool is_older = client.only_fetches ? !client.is_start : client.opened_at <= state.began_at;
   RolloutRun& run = record.runs
                         .try_emplace(client.run, RolloutRun{client.opened_at, client.is_start, is_older,
                                                             client.only_fetches})
@@ -428,13 +437,16 @@ void RolloutRuns::OnLeave(const ConfigNamespace& rollout, const RolloutClient& c
       client.has_target && client.state == v1::CONFIG_CLIENT_STATE_REJECTED && !record.applied.has_value();
   const bool may_have_crashed =
       !rejects && (client.identity.has_run_id || client.has_reported) && !closed_.contains(client.run);
-  if (!client.has_target) {
-    internal::ConfigRunCounts& ended = state.ended[record.group];
-    const bool is_young = client.is_start && now - run.opened_at < absl::Seconds(rollout.bake_s);
-    return ended.set_crashed_without(ended.crashed_without() + (may_have_crashed && is_young));
-  }
+  const bool is_young_start =
+      !client.is_selected && run.is_start && now - run.opened_at < absl::Seconds(rollout.bake_s);
+  if (!client.has_target && !is_young_start) return;
   run.End(rollout.bake_s, now);
   run.fate = may_have_crashed ? Fate::kUndecided : Fate::kClosed;
+  if (!client.has_target) {
+    run.attempt = internal::ConfigDeparture::START_WITHOUT;
+    run.missed_until = now;
+    return;
+  }
   if (!may_have_crashed) record.instance = {};
   const uint32_t step = rollout.head.rollout().step();
   const bool has_answered = client.state != v1::CONFIG_CLIENT_STATE_UNSPECIFIED ||

@@ -71,10 +71,11 @@ class RolloutRuns final : public RolloutObserver {
     ReleaseName target;
     absl::Duration began_at;
     std::map<uint64_t, Client> clients = {};
-    std::map<uint64_t, internal::ConfigRunCounts> ended = {};  // by group: the counts that only grow
+    std::map<uint64_t, uint32_t> dead_fetchers = {};  // by group
     uint64_t counts = 0;
     size_t rejections = 0, runs = 0;
     bool had_clients = false, was_applied = false;
+    bool missed_start = false;  // The member has restarted since, so it knows no run that is older.
   };
   class Tally;
 

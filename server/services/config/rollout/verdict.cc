@@ -102,6 +102,7 @@ class CanaryJudge {
     for (const auto& [hash, group] : groups_) {
       all_.set_clients(all_.clients() + group.counts.clients());
       all_.set_settled(all_.settled() + group.counts.settled());
+      failing_without_ += group.counts.unhealthy_others() + group.memory.crashed_without();
       all_.set_canaries(all_.canaries() + group.counts.canaries());
       all_.set_proven(all_.proven() + group.counts.proven());
       all_.set_unhealthy(all_.unhealthy() + group.counts.unhealthy());
@@ -117,19 +118,23 @@ class CanaryJudge {
   }
 
   RolloutVerdict Judge() {
-    // Rule 8.
+    // Rule 8. Clients that were down at the start show only when they start again without the release.
+    const bool may_skip = rollout_.repair && !rollout_.head.rollout().has_paused_by();
     const bool is_outage =
-        facts_.rollout.repair && rollout_.canaries.steps() == 0 && 2 * all_.settled() <= all_.clients();
+        may_skip && (rollout_.canaries.steps() == 0 ? 2 * all_.settled() <= all_.clients()
+                                                    : 2 * failing_without_ > all_.clients());
     const bool has_counts =
         facts_.has_fresh_counts &&
         (facts_.hears_all_members || facts_.step_age >= (is_outage ? kTimeToMove : kTimeToCount));
     if (is_outage && has_counts)
       return {RolloutVerdict::kCompletes,
-              absl::StrCat("the repair skipped its steps, because only ", all_.settled(), " of ",
-                           all_.clients(), " clients had been healthy for a minute")};
+              "the repair skipped its steps, because most clients were down, or had not been healthy for a "
+              "minute"};
     RolloutVerdict worst = JudgeTogether();
     for (auto& [hash, group] : groups_) {
-      RolloutVerdict verdict = group.IsReached() ? JudgeGroup(hash, group) : RolloutVerdict();
+      RolloutVerdict verdict = group.IsReached() && !facts_.unreachable_groups.contains(hash)
+                                   ? JudgeGroup(hash, group)
+                                   : RolloutVerdict();
       if (verdict.kind == RolloutVerdict::kAborts && facts_.may_lack_clients)
         verdict.kind = RolloutVerdict::kHasTrouble;
       if (std::pair(verdict.kind, !verdict.why.empty()) > std::pair(worst.kind, !worst.why.empty()))
@@ -254,10 +259,11 @@ class CanaryJudge {
     const uint32_t proven = counts.proven() - unregistered + (ToleratesUnhealthy() ? counts.unhealthy() : 0);
     if (!IsOverATenth(Surplus(needed, proven), needed)) return {};
     if (testing == 0 && counts.needing_restart() > 0) {
-      const std::string who = absl::StrCat("all ", counts.needing_restart(),
-                                           " clients with the release need a restart to use it");
-      if (rollout_.requires_restart) return {RolloutVerdict::kHasTrouble, who + ": restart one of them"};
-      return {RolloutVerdict::kReady, "warning: the release is unproven, because " + who};
+      if (rollout_.requires_restart)
+        return {RolloutVerdict::kHasTrouble,
+                "the plan requires a restart, and no canary has restarted on the release"};
+      return {RolloutVerdict::kReady,
+              "warning: the release is unproven, because all its clients need a restart to use it"};
     }
     if (testing == 0 && counts.rejecting() > 0) return {};  // The user's own limit tolerates them.
     if (testing == 0 && memory.had_fetchers() && counts.dead_fetchers() == 0)
@@ -265,6 +271,7 @@ class CanaryJudge {
               "no known Spring client has the release: refresh or restart them"};
     std::string why = absl::StrCat(proven, " of ", needed, " canaries have been healthy for ",
                                    absl::FormatDuration(TimeToProve(rollout_.bake_s)), ", and 90% must");
+    if (counts.clients() == 0) absl::StrAppend(&why, "; all clients have left");
     if (counts.left() > 0) absl::StrAppend(&why, "; ", counts.left(), " left lately");
     if (unregistered > 0) absl::StrAppend(&why, "; ", unregistered, " without an instance");
     return {RolloutVerdict::kLacksProof, std::move(why)};
@@ -279,6 +286,7 @@ class CanaryJudge {
   RolloutGroups groups_ = SumGroups(facts_.totals);
   internal::ConfigRunCounts all_;
   FetcherSum fetchers_;
+  uint32_t failing_without_ = 0;
   bool had_clients_ = false, was_applied_ = false;
   std::map<std::pair<uint64_t, ConfigDeparture::Attempt>, uint32_t> undecided_;
   RolloutTimers timers_;

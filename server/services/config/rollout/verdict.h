@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,8 +27,9 @@ struct RolloutFacts {
   absl::Duration now;
   absl::Duration step_age = {};
   std::vector<const internal::ConfigTotals*> totals =
-      {};                                  // of the members that count, and the leader's record
-  std::optional<uint32_t> step_over = {};  // the step whose `within_s` has just passed
+      {};                                      // of the members that count, and the leader's record
+  std::optional<uint32_t> step_over = {};      // the step whose `within_s` has just passed
+  std::set<uint64_t> unreachable_groups = {};  // They are deleted, or no longer inherit the release.
   bool has_fresh_counts = false;  // The members with clients have counted with the present step and canaries.
   bool hears_all_members = false;  // So have the members without clients.
   bool may_lack_clients = false;   // A member was away just now, so its clients may not be counted anywhere.

@@ -77,6 +77,15 @@ class RolloutCanariesTest : public RolloutClockTest {
     Watch(clients_[id], identity);
     return clients_[id];
   }
+  // The run has been at another member.
+  void Resume(const std::string& id) {
+    v1::WatchConfigRequest request;
+    *request.mutable_client() = Identity(id, "yes");
+    request.mutable_client()->set_run_id("first");
+    request.set_after_revision(1);
+    Watch(clients_[id], request);
+    Report(id, clients_[id].version);
+  }
   bool IsCompleted() { return Rollout().state() == v1::ROLLOUT_STATE_COMPLETED; }
 };
 
@@ -162,7 +171,7 @@ TEST_F(RolloutCanariesTest, ClientsThatNeedARestartCompleteWithAWarning) {
   Start(Percentages(20));
   Live(90, /*needs_restart=*/true);
   EXPECT_TRUE(IsCompleted());
-  EXPECT_THAT(Rollout().reason(), HasSubstr("unproven, because all 3 clients"));
+  EXPECT_THAT(Rollout().reason(), HasSubstr("the release is unproven"));
 }
 
 TEST_F(RolloutCanariesTest, APlanCanDemandARestart) {
@@ -173,7 +182,7 @@ TEST_F(RolloutCanariesTest, APlanCanDemandARestart) {
   Start(plan);
   Live(90, /*needs_restart=*/true);
   EXPECT_EQ(Rollout().step(), 0U);
-  EXPECT_THAT(Rollout().concern(), HasSubstr("restart one of them"));
+  EXPECT_THAT(Rollout().concern(), HasSubstr("no canary has restarted"));
   EXPECT_EQ(Launch("new").release, 2U);
   Live(80, /*needs_restart=*/true);
   EXPECT_TRUE(IsCompleted());
@@ -244,7 +253,95 @@ TEST_F(RolloutCanariesTest, ARepairNeedsNoInstanceButClientsOfUnknownAgeKeepItsG
   EXPECT_TRUE(IsCompleted());
 }
 
+TEST_F(RolloutCanariesTest, ARepairCompletesWhenClientsThatWereDownCrashAgain) {
+  JoinSeveral(1);
+  Pass(70);
+  v1::RolloutPlan plan = Percentages(600);
+  plan.set_repair(true);
+  Start(plan);
+  Live(20);
+  ASSERT_TRUE(Runs());
+  for (const char* id : {"first", "second"}) Launch(id);
+  Live(3);
+  for (const char* id : {"first", "second"}) clients_.erase(id);
+  Live(25);
+  EXPECT_TRUE(IsCompleted());
+}
+
+// --- Days that only look bad ---
+
+TEST_F(RolloutCanariesTest, AClientThatWasUnhealthyBeforeAbortsNothingAfterAMembersRestart) {
+  const v1::RolloutPlan plan = WithFourInstances(Baking(90));
+  SetHealth("c0", false);
+  Pass(100);
+  Start(plan);
+  Pass(20);
+  Restart();
+  for (const char* id : {"c0", "c1", "c2", "c3"}) Resume(id);
+  Pass(230);
+  EXPECT_TRUE(IsCompleted()) << Rollout().reason();
+}
+
+TEST_F(RolloutCanariesTest, ClientsThatStartLaterAddNothingToTheSizeByMoving) {
+  JoinSeveral(2);
+  Pass(130);
+  Start(Baking(120));
+  Pass(10);
+  Restart();
+  for (int i = 0; i < 7; ++i) Resume(absl::StrCat("c", i));
+  Pass(20);
+  for (int i = 2; i < 7; ++i) Close(absl::StrCat("c", i));
+  Pass(280);
+  EXPECT_TRUE(IsCompleted()) << Rollout().reason();
+}
+
+TEST_F(RolloutCanariesTest, AChildThatPinsItsParentIsNoLongerJudged) {
+  v1::WatchConfigRequest request;
+  request.set_namespace_("acme/prod/child");
+  MustPublish(WithParents({}, {{kShop, 0}}), request.namespace_());
+  *request.mutable_client() = Identity("child", "yes");
+  Watch(clients_["child"], request);
+  JoinSeveral(1);
+  Live(40);
+  StartRollout(Set({{"a", "2"}}), Baking(30));
+  Live(10);
+  MustPublish(WithParents({}, {{kShop, 1}}), request.namespace_());
+  Live(80);
+  EXPECT_TRUE(IsCompleted());
+}
+
+TEST_F(RolloutCanariesTest, TheTimeToApplyBeginsWhenTheCanariesAreNamed) {
+  JoinSeveral(4);
+  v1::RolloutPlan plan = Percentages(4);
+  plan.mutable_guard()->set_min_applied_percent(90);
+  plan.mutable_guard()->set_within_s(3);
+  Start(plan);
+  Live(50);
+  EXPECT_TRUE(IsCompleted()) << Rollout().reason();
+}
+
 // --- Harm ---
+
+TEST_F(RolloutCanariesTest, ClientsThatExitBeforeTheFirstCountAreMissed) {
+  JoinSeveral(4);
+  Pass(20);
+  Start(Baking(10));
+  for (int i = 0; i < 4; ++i) Close(absl::StrCat("c", i));
+  Pass(200);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("4 of 4 clients have left"));
+}
+
+TEST_F(RolloutCanariesTest, ACutConnectionExcusesNoCrashAtAStart) {
+  Join("canary");
+  for (const bool is_back : {false, true}) {
+    for (const char* id : {"first", "second", "third"}) Join(id, "first", "no");
+    if (!is_back) Start(Baking(600));
+    Pass(10);
+  }
+  for (int run = 0; run < 4; ++run, Pass(10)) Join("canary", absl::StrCat(run));
+  Pass(15);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("starts on release 2 were lost"));
+}
 
 TEST_F(RolloutCanariesTest, AUsersLimitAbortsAtOnceAndToleratesWhatIsBelowIt) {
   JoinSeveral(8);
