@@ -31,7 +31,7 @@ struct Arguments {
   uint64_t seeds = 1;
   double seconds = 20;
   std::vector<std::string> without;
-  std::string judge;
+  std::string judge, row;
   bool verbose = false;
   bool shrink = false;
   bool check_determinism = false;
@@ -300,6 +300,7 @@ int Main(int argc, char** argv) {
   app.add_option("--judge", arguments.judge,
                  "Scores an automatic decision, and prints the misses of each row")
       ->check(CLI::IsMember({"listing", "rollout", "room"}));
+  app.add_option("--row", arguments.row, "Only the judge's rows that contain this text")->needs("--judge");
   app.add_flag("--verbose", arguments.verbose, "Lines for each seed");
   app.add_flag("--shrink", arguments.shrink, "Makes the failing run of --seed smaller");
   app.add_flag("--check-determinism", arguments.check_determinism,
@@ -332,7 +333,11 @@ int Main(int argc, char** argv) {
     const auto rows = arguments.judge == "room"      ? RoomRows
                       : arguments.judge == "listing" ? ListingRows
                                                      : RolloutRows;
-    return RunJudge(rows(), arguments.run.seed, arguments.seeds) ? 0 : 1;
+    std::vector<JudgeRow> chosen;
+    for (const JudgeRow& row : rows()) {
+      if (row.demand.find(arguments.row) != std::string::npos) chosen.push_back(row);
+    }
+    return !chosen.empty() && RunJudge(chosen, arguments.run.seed, arguments.seeds) ? 0 : 1;
   }
   if (arguments.shrink) return ShrinkFailure(arguments.run);
   if (arguments.no_system_calls) return RunWithoutSystemCalls(arguments);

@@ -51,7 +51,7 @@ void NameShare(const ConfigRunCounts& counts, uint64_t most, ConfigCanaries& can
 void NameStep(const RolloutGroups& groups, ConfigCanaries& canaries) {
   // Namespaces of one client form a pool. Otherwise they would all get the release in the first step.
   ConfigRunCounts pool;
-  for (const auto& [hash, group] : groups) {
+  for (const auto& [hash, group] : groups.by_hash) {
     if (group.counts.clients() == 1) AddRunCounts(group.counts, pool);
     if (group.counts.clients() <= 1) continue;
     const bool is_large = group.counts.clients() >= config_limits::kHashFrom;
@@ -71,22 +71,24 @@ uint32_t RolloutGroup::Places(uint64_t share) const {
              : std::max(static_cast<uint32_t>(memory.size() * share / RolloutSelection::kAll), 1U);
 }
 
-RolloutGroups SumGroups(const std::vector<const internal::ConfigTotals*>& all_totals) {
-  RolloutGroups groups;
-  FetcherSum fetchers;
+RolloutGroups::RolloutGroups(const std::vector<const internal::ConfigTotals*>& all_totals) {
   for (const internal::ConfigTotals* totals : all_totals) {
     fetchers.Add(*totals);
+    had_clients = had_clients || totals->had_clients() || totals->progress().had_clients();
+    was_applied = was_applied || totals->was_applied() || totals->progress().was_applied();
     for (const ConfigRunCounts& counts : totals->namespaces())
-      AddRunCounts(counts, groups[counts.group()].counts);
+      AddRunCounts(counts, by_hash[counts.group()].counts);
     for (const internal::ConfigRunMemory& memory : totals->progress().namespaces())
-      groups[memory.group()].memory = memory;
+      by_hash[memory.group()].memory = memory;
   }
   for (const auto& [hash, fetcher] : fetchers.by_hash()) {
-    if (fetcher.has_counts()) AddRunCounts(fetcher.counts(), groups[fetcher.counts().group()].counts);
+    if (fetcher.has_counts()) AddRunCounts(fetcher.counts(), by_hash[fetcher.counts().group()].counts);
   }
-  for (auto& [hash, group] : groups) {
+  for (auto& [hash, group] : by_hash) {
     const ConfigRunCounts& counts = group.counts;
     internal::ConfigRunMemory& memory = group.memory;
+    AddRunCounts(counts, all);
+    crashed_without += memory.crashed_without();
     memory.set_group(hash);
     memory.set_size(std::max({memory.size(), counts.steady(), std::min(counts.lasting(), 1U)}));
     memory.set_share(std::max(memory.share(), static_cast<uint32_t>(MeanShare(counts))));
@@ -98,7 +100,6 @@ RolloutGroups SumGroups(const std::vector<const internal::ConfigTotals*>& all_to
     // A canary may have left before any count showed its share.
     if (memory.had_canary()) memory.set_share(std::max(memory.share(), 1U));
   }
-  return groups;
 }
 
 std::optional<ConfigCanaries> ChooseCanaries(const ConfigNamespace& rollout, const RolloutGroups& groups) {
@@ -111,7 +112,7 @@ std::optional<ConfigCanaries> ChooseCanaries(const ConfigNamespace& rollout, con
     next.clear_refilled_groups();
     NameStep(groups, next);
   } else if (rollout.selection->HasPercentage(record.step())) {
-    for (const auto& [hash, group] : groups) {
+    for (const auto& [hash, group] : groups.by_hash) {
       if (group.needs_refill && !group.counts.candidates().empty() &&
           !absl::c_linear_search(next.refilled_groups(), hash)) {
         next.add_refilled_groups(hash);

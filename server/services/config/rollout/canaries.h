@@ -25,10 +25,18 @@ struct RolloutGroup {
   internal::ConfigRunMemory memory;
   bool needs_refill = false;
 };
-using RolloutGroups = std::map<uint64_t, RolloutGroup>;
 
-// The memory includes what these counts show.
-RolloutGroups SumGroups(const std::vector<const internal::ConfigTotals*>& all_totals);
+// What all members say of their clients. The memory of each group includes what these counts show.
+struct RolloutGroups {
+  explicit RolloutGroups(const std::vector<const internal::ConfigTotals*>& all_totals);
+
+  std::map<uint64_t, RolloutGroup> by_hash;
+  internal::ConfigRunCounts all;
+  FetcherSum fetchers;
+  uint32_t crashed_without = 0;
+  bool had_clients = false, was_applied = false;
+};
+
 // The counts must be those of the stored canaries. Returns nothing if the record stays as it is.
 std::optional<internal::ConfigCanaries> ChooseCanaries(const ConfigNamespace& rollout,
                                                        const RolloutGroups& groups);

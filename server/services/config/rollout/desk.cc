@@ -217,7 +217,7 @@ bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
                 awaits_guard && !led.is_judged});
   if (decision.move.has_value()) {
     MoveIfLeading(rollout, *std::move(decision.move));
-    return false;
+    return !led.owes_totals;
   }
   if (led.owes_totals || !HasLevel(storage::Level::kSafeDefaults) ||
       (!verdict.canaries.has_value() && !decision.progress.has_value()))

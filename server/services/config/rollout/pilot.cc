@@ -147,10 +147,9 @@ bool DeparturesCouldBreak(const v1::RolloutGuard& guard, const storage::RolloutS
 }
 
 RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, const Conditions& conditions) {
-  const absl::Duration passed =
-      std::min(conditions.now - last_look_.value_or(conditions.now), kLongestTimeBetweenLooks);
+  passed_ = std::min(conditions.now - last_look_.value_or(conditions.now), kLongestTimeBetweenLooks);
   last_look_ = conditions.now;
-  watched_ += passed;
+  watched_ += passed_;
 
   const RolloutVerdict& verdict = conditions.verdict;
   Decision decision;
@@ -159,11 +158,11 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   if (verdict.kind == RolloutVerdict::kCompletes)
     return {.move = MoveOf(name_space, internal::ConfigRolloutMove::COMPLETE, verdict.why)};
 
-  const storage::RolloutSum sum = name_space.RolloutTotals();
+  sum_ = name_space.RolloutTotals();
   const ConfigRolloutProgress& noted = name_space.RolloutProgress();
   ConfigRolloutProgress progress = noted;
   progress.mutable_namespaces()->Assign(verdict.memory.begin(), verdict.memory.end());
-  DecideDepartures(name_space, sum, &progress);
+  DecideDepartures(name_space, &progress);
   for (const auto& [member, totals] : name_space.totals) {
     AddHashes(totals.unhealthy_by(), *progress.mutable_was_unhealthy());
     AddHashes(totals.unhealthy_before(), *progress.mutable_unhealthy_before());
@@ -171,9 +170,9 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   name_space.Fetchers().Remember(&progress);
   const bool has_deadline = conditions.deadline > absl::ZeroDuration();
   if (name_space.bake_s > 0 || has_deadline) EnterStep(name_space.head.rollout().step(), &progress);
-  if (name_space.bake_s > 0) decision.move = Bake(name_space, sum, conditions, passed, &progress);
+  if (name_space.bake_s > 0) decision.move = Bake(name_space, conditions, &progress);
   if (has_deadline && !decision.move.has_value())
-    decision.move = WatchDeadline(name_space, conditions, passed, &progress);
+    decision.move = WatchDeadline(name_space, conditions, &progress);
   if (IsWorthANote(noted, progress, name_space.bake_s)) {
     progress.set_serial(noted.serial() + 1);
     decision.progress = std::move(progress);
@@ -181,11 +180,10 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   return decision;
 }
 
-void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const storage::RolloutSum& sum,
-                                    ConfigRolloutProgress* progress) {
+void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, Progress* progress) {
   auto& lost = *progress->mutable_lost();
   // A run that is back was only cut off.
-  const auto is_back = [&sum](const ConfigDeparture& one) { return sum.HasReturned(one.run()); };
+  const auto is_back = [this](const ConfigDeparture& one) { return sum_.HasReturned(one.run()); };
   lost.erase(std::remove_if(lost.begin(), lost.end(), is_back), lost.end());
   auto& crashes = *progress->mutable_crashes();
   for (const ConfigDeparture& crash : crashes) {
@@ -197,13 +195,13 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
   std::set<uint64_t> named, newly_lost;
   const auto decide = [&](const ConfigDeparture& departure) {
     named.insert(departure.client());
-    if (!sum.IsUndecided(departure)) return;
+    if (!sum_.IsUndecided(departure)) return;
     const absl::Duration since = departed_at_.try_emplace(departure.run(), watched_).first->second;
     if (!undecided.emplace(departure.run(), since).second) return;
     const bool is_lost = watched_ - since >= config_limits::kTakenForLost;
     if (!is_lost) *progress->add_departures() = departure;
     if (is_lost && departure.attempt() != ConfigDeparture::START_WITHOUT &&
-        (departure.again() || !sum.IsLost(departure.client())) &&
+        (departure.again() || !sum_.IsLost(departure.client())) &&
         newly_lost.insert(departure.client()).second)
       AddLoss(departure, progress);
     if (!is_lost || !departure.has_attempt()) return;
@@ -220,7 +218,7 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, const sto
   DropSurplus(named, crashes);
 }
 
-void RolloutPilot::EnterStep(uint32_t step, ConfigRolloutProgress* progress) {
+void RolloutPilot::EnterStep(uint32_t step, Progress* progress) {
   if (progress->step() != step) {
     progress->set_step(step);
     progress->clear_baked_ms();
@@ -243,13 +241,13 @@ void RolloutPilot::RestartClock(absl::Duration baked) {
 
 // In a large fleet, some client is always between two members. A departure after the step's time therefore
 // holds up the rollout only if it could break the guard.
-bool RolloutPilot::AwaitsDepartures(const v1::RolloutGuard& guard, const storage::RolloutSum& sum) const {
+bool RolloutPilot::AwaitsDepartures(const v1::RolloutGuard& guard) const {
   const auto left_in_step = [this](const auto& entry) { return entry.second <= unbaked_at_ + kTimeToSettle; };
-  return std::ranges::any_of(departed_at_, left_in_step) || DeparturesCouldBreak(guard, sum);
+  return std::ranges::any_of(departed_at_, left_in_step) || DeparturesCouldBreak(guard, sum_);
 }
 
 // A member that restarts has forgotten who left it and who was healthy. The time so far then proves nothing.
-void RolloutPilot::NoteReporters(const ConfigNamespace& name_space, ConfigRolloutProgress* progress) {
+void RolloutPilot::NoteReporters(const ConfigNamespace& name_space, Progress* progress) {
   const auto has_vanished = [&name_space](const ConfigRolloutProgress::Reporter& reporter) {
     const auto totals = name_space.totals.find(reporter.member_id());
     return totals == name_space.totals.end() || totals->second.started_ms() != reporter.started_ms();
@@ -269,22 +267,19 @@ void RolloutPilot::NoteReporters(const ConfigNamespace& name_space, ConfigRollou
   }
 }
 
-std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamespace& name_space,
-                                                              const storage::RolloutSum& sum,
-                                                              const Conditions& conditions,
-                                                              absl::Duration passed,
-                                                              ConfigRolloutProgress* progress) {
+RolloutPilot::Move RolloutPilot::Bake(const ConfigNamespace& name_space, const Conditions& conditions,
+                                      Progress* progress) {
   const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
   NoteReporters(name_space, progress);
   const RolloutVerdict& verdict = conditions.verdict;
   v1::RolloutWait wait =
-      WhyTheClockStands(name_space, sum, conditions.reaches_members, progress->had_clients());
-  // In the first seconds, the members may only not have counted their clients yet.
+      WhyTheClockStands(name_space, sum_, conditions.reaches_members, progress->had_clients());
+  // In the first seconds, the members may simply not have counted their clients yet.
   if (wait == v1::ROLLOUT_WAIT_NO_CLIENT && name_space.guard.names_canaries() && watched_ < settled_at_)
     wait = v1::ROLLOUT_WAIT_MEMBER;
   const bool bakes = wait == v1::ROLLOUT_WAIT_UNSPECIFIED;
   const absl::Duration bake = absl::Seconds(name_space.bake_s);
-  if (std::exchange(was_baking_, bakes) && bakes) baked_ = std::min(baked_ + passed, bake);
+  if (std::exchange(was_baking_, bakes) && bakes) baked_ = std::min(baked_ + passed_, bake);
   const bool is_baked = bakes && baked_ >= bake && verdict.kind <= RolloutVerdict::kAwaitsDeparture;
   if (bakes && baked_ >= bake && !is_baked) wait = v1::ROLLOUT_WAIT_EVIDENCE;
   const bool is_concerned = wait == v1::ROLLOUT_WAIT_EVIDENCE || verdict.kind == RolloutVerdict::kHasTrouble;
@@ -297,7 +292,7 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamesp
   if (is_baked && !MembersHaveAnswered(name_space, progress)) wait = v1::ROLLOUT_WAIT_MEMBER;
   if (is_baked && conditions.awaits_guard) wait = v1::ROLLOUT_WAIT_GUARD;
   if (is_baked && (name_space.guard.lost_limit_is_implied() ? verdict.kind == RolloutVerdict::kAwaitsDeparture
-                                                            : AwaitsDepartures(name_space.guard, sum)))
+                                                            : AwaitsDepartures(name_space.guard)))
     wait = v1::ROLLOUT_WAIT_DEPARTURE;
   progress->set_baked_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(baked_)));
   progress->set_wait(wait);
@@ -310,22 +305,20 @@ std::optional<internal::ConfigRolloutMove> RolloutPilot::Bake(const ConfigNamesp
   if (!skips && (!is_baked || wait != v1::ROLLOUT_WAIT_UNSPECIFIED)) return std::nullopt;
   internal::ConfigRolloutMove promotion =
       MoveOf(name_space, internal::ConfigRolloutMove::PROMOTE, verdict.why);
-  promotion.set_faults_seen(sum.faults());
+  promotion.set_faults_seen(sum_.faults());
   promotion.set_skips(skips);
   return promotion;
 }
 
 // Rule 7.
-std::optional<internal::ConfigRolloutMove> RolloutPilot::WatchDeadline(const ConfigNamespace& name_space,
-                                                                       const Conditions& conditions,
-                                                                       absl::Duration passed,
-                                                                       ConfigRolloutProgress* progress) {
+RolloutPilot::Move RolloutPilot::WatchDeadline(const ConfigNamespace& name_space,
+                                               const Conditions& conditions, Progress* progress) {
   const RolloutVerdict& verdict = conditions.verdict;
   const bool may_wait =
       verdict.kind == RolloutVerdict::kNeedsPerson && name_space.deadline_s == 0 && !name_space.repair;
   progress->set_nears_deadline(!name_space.head.rollout().has_paused_by() && !may_wait);
   if (progress->nears_deadline())
-    (!conditions.reaches_members && excused_ < kLongestExcuse ? excused_ : waited_) += passed;
+    (!conditions.reaches_members && excused_ < kLongestExcuse ? excused_ : waited_) += passed_;
   progress->set_waited_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(waited_)));
   progress->set_excused_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(excused_)));
   if (!progress->nears_deadline() || waited_ < conditions.deadline) return std::nullopt;

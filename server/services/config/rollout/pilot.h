@@ -50,20 +50,20 @@ class RolloutPilot {
   Decision Look(const ConfigNamespace& name_space, const Conditions& conditions);
 
  private:
-  void DecideDepartures(const ConfigNamespace& name_space, const storage::RolloutSum& sum,
-                        internal::ConfigRolloutProgress* progress);
-  void EnterStep(uint32_t step, internal::ConfigRolloutProgress* progress);
+  using Progress = internal::ConfigRolloutProgress;
+  using Move = std::optional<internal::ConfigRolloutMove>;
+
+  void DecideDepartures(const ConfigNamespace& name_space, Progress* progress);
+  void EnterStep(uint32_t step, Progress* progress);
   void RestartClock(absl::Duration baked);
-  bool AwaitsDepartures(const v1::RolloutGuard& guard, const storage::RolloutSum& sum) const;
-  void NoteReporters(const ConfigNamespace& name_space, internal::ConfigRolloutProgress* progress);
-  std::optional<internal::ConfigRolloutMove> Bake(const ConfigNamespace& name_space,
-                                                  const storage::RolloutSum& sum,
-                                                  const Conditions& conditions, absl::Duration passed,
-                                                  internal::ConfigRolloutProgress* progress);
-  std::optional<internal::ConfigRolloutMove> WatchDeadline(const ConfigNamespace& name_space,
-                                                           const Conditions& conditions,
-                                                           absl::Duration passed,
-                                                           internal::ConfigRolloutProgress* progress);
+  bool AwaitsDepartures(const v1::RolloutGuard& guard) const;
+  void NoteReporters(const ConfigNamespace& name_space, Progress* progress);
+  Move Bake(const ConfigNamespace& name_space, const Conditions& conditions, Progress* progress);
+  Move WatchDeadline(const ConfigNamespace& name_space, const Conditions& conditions, Progress* progress);
+
+  // Of the present look.
+  storage::RolloutSum sum_;
+  absl::Duration passed_;
 
   std::optional<absl::Duration> last_look_;
   // The time that this leader has watched the rollout, without its own stalls. The times below are on this

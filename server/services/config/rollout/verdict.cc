@@ -99,20 +99,6 @@ RolloutVerdict JudgeLastingFailures(const RolloutFacts& facts, const storage::Ro
 class CanaryJudge {
  public:
   CanaryJudge(const RolloutFacts& facts, const storage::RolloutSum& sum) : facts_(facts), sum_(sum) {
-    for (const auto& [hash, group] : groups_) {
-      all_.set_clients(all_.clients() + group.counts.clients());
-      all_.set_settled(all_.settled() + group.counts.settled());
-      failing_without_ += group.counts.unhealthy_others() + group.memory.crashed_without();
-      all_.set_canaries(all_.canaries() + group.counts.canaries());
-      all_.set_proven(all_.proven() + group.counts.proven());
-      all_.set_unhealthy(all_.unhealthy() + group.counts.unhealthy());
-      all_.set_needing_restart(all_.needing_restart() + group.counts.needing_restart());
-    }
-    for (const internal::ConfigTotals* totals : facts.totals) {
-      fetchers_.Add(*totals);
-      had_clients_ = had_clients_ || totals->had_clients() || totals->progress().had_clients();
-      was_applied_ = was_applied_ || totals->was_applied() || totals->progress().was_applied();
-    }
     for (const auto& [run, each] : sum.departures())
       undecided_[{each.group(), each.attempt()}] += sum.IsUndecided(each);
   }
@@ -121,8 +107,9 @@ class CanaryJudge {
     // Rule 8. Clients that were down at the start show only when they start again without the release.
     const bool may_skip = rollout_.repair && !rollout_.head.rollout().has_paused_by();
     const bool is_outage =
-        may_skip && (rollout_.canaries.steps() == 0 ? 2 * all_.settled() <= all_.clients()
-                                                    : 2 * failing_without_ > all_.clients());
+        may_skip && (rollout_.canaries.steps() == 0
+                         ? 2 * all_.settled() <= all_.clients()
+                         : 2 * (all_.unhealthy_others() + groups_.crashed_without) > all_.clients());
     const bool has_counts =
         facts_.has_fresh_counts &&
         (facts_.hears_all_members || facts_.step_age >= (is_outage ? kTimeToMove : kTimeToCount));
@@ -131,7 +118,7 @@ class CanaryJudge {
               "the repair skipped its steps, because most clients were down, or had not been healthy for a "
               "minute"};
     RolloutVerdict worst = JudgeTogether();
-    for (auto& [hash, group] : groups_) {
+    for (auto& [hash, group] : groups_.by_hash) {
       RolloutVerdict verdict = group.IsReached() && !facts_.unreachable_groups.contains(hash)
                                    ? JudgeGroup(hash, group)
                                    : RolloutVerdict();
@@ -140,9 +127,9 @@ class CanaryJudge {
       if (std::pair(verdict.kind, !verdict.why.empty()) > std::pair(worst.kind, !worst.why.empty()))
         worst = {verdict.kind, std::move(verdict.why), hash};
     }
-    for (const auto& [hash, group] : groups_) worst.memory.push_back(group.memory);
+    for (const auto& [hash, group] : groups_.by_hash) worst.memory.push_back(group.memory);
     // A canary that only moves between members must not free its place.
-    if (has_counts && had_clients_ && !(rollout_.HasNamedStep() && facts_.may_lack_clients))
+    if (has_counts && groups_.had_clients && !(rollout_.HasNamedStep() && facts_.may_lack_clients))
       worst.canaries = ChooseCanaries(rollout_, groups_);
     worst.timers = std::move(timers_);
     return worst;
@@ -152,26 +139,26 @@ class CanaryJudge {
   bool Lasts(uint64_t group, RolloutCondition condition, bool holds, absl::Duration time) {
     if (!holds) return false;
     const auto known = facts_.timers.find({group, condition});
-    return facts_.now -
-               (timers_[{group, condition}] = known == facts_.timers.end() ? facts_.now : known->second) >=
-           time;
+    const absl::Duration since = known == facts_.timers.end() ? facts_.now : known->second;
+    timers_[{group, condition}] = since;
+    return facts_.now - since >= time;
   }
 
   RolloutVerdict JudgeTogether() const {
     const internal::ConfigRolloutRecord& record = rollout_.head.rollout();
-    if (!had_clients_) {
+    if (!groups_.had_clients) {
       const bool needs_person =
-          !rollout_.selection->IsOpenToAll(record.step()) || fetchers_.HasApplications();
+          !rollout_.selection->IsOpenToAll(record.step()) || groups_.fetchers.HasApplications();
       return {needs_person ? RolloutVerdict::kNeedsPerson : RolloutVerdict::kLacksProof,
               "no client with an id follows the namespace, or the step selects none"};
     }
     if (facts_.has_overdue_instances)
       return {RolloutVerdict::kLacksProof, "heartbeats of " + guard_.service() + " are overdue"};
-    if (std::string unseen = fetchers_.MissingEvidence(all_.canaries() -
-                                                       std::min(all_.needing_restart(), fetchers_.Awaited()));
+    if (std::string unseen = groups_.fetchers.MissingEvidence(
+            all_.canaries() - std::min(all_.needing_restart(), groups_.fetchers.Awaited()));
         !unseen.empty())
       return {RolloutVerdict::kNeedsPerson, std::move(unseen)};
-    if (record.step() + 1 >= record.steps() && !was_applied_)
+    if (record.step() + 1 >= record.steps() && !groups_.was_applied)
       return {RolloutVerdict::kLacksProof, "no client has applied the release"};
     return {};
   }
@@ -180,7 +167,9 @@ class CanaryJudge {
     const internal::ConfigRunCounts& counts = group.counts;
     const internal::ConfigRunMemory& memory = group.memory;
     const std::string release = absl::StrCat("release ", rollout_.head.rollout().target());
-    const auto lost_ids = [&] { return groups_.size() == 1 ? Named(sum_.lost_ids(), sum_.lost()) : ""; };
+    const auto lost_ids = [&] {
+      return groups_.by_hash.size() == 1 ? Named(sum_.lost_ids(), sum_.lost()) : "";
+    };
     // Rule 4. JudgeLimits() counts the rejections.
     const uint32_t survivors = std::max(counts.canaries() - counts.started(), memory.survivors());
     if (judges_crashes_ && memory.apply_crashes() > survivors) {
@@ -283,11 +272,8 @@ class CanaryJudge {
   const v1::RolloutGuard& guard_ = rollout_.guard;
   const bool judges_crashes_ = guard_.lost_limit_is_implied();
   const bool judges_health_ = guard_.service().empty() || guard_.unhealthy_limit_is_implied();
-  RolloutGroups groups_ = SumGroups(facts_.totals);
-  internal::ConfigRunCounts all_;
-  FetcherSum fetchers_;
-  uint32_t failing_without_ = 0;
-  bool had_clients_ = false, was_applied_ = false;
+  RolloutGroups groups_{facts_.totals};
+  const internal::ConfigRunCounts& all_ = groups_.all;
   std::map<std::pair<uint64_t, ConfigDeparture::Attempt>, uint32_t> undecided_;
   RolloutTimers timers_;
 };
