@@ -125,7 +125,8 @@ class ConfigFollower {
   // Of the last reading or writing of the file.
   absl::Status snapshot_status() const;
 
-  // The program does not work at present. It holds a rollout's step until SetHealthy(). Operators see `why`.
+  // The program does not work at present. A rollout's guard counts it until SetHealthy(). Operators see
+  // `why`.
   void SetUnhealthy(std::string_view why);
   void SetHealthy();
   // Takes back a NeedsRestart(), for a program that has restarted only a part of itself, or another program.

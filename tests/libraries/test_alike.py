@@ -645,3 +645,22 @@ def test_a_program_reports_its_health_and_its_need_of_a_restart_at_every_member(
     despite_elections(lambda: three.root.Config.Publish(namespace=name, edit={"remove": ["restart"]}))
     expect(APPLIED, False, False, "")
     drivers.close()
+
+
+def test_the_reason_of_bad_health_shows_no_secret_at_another_configuration(server, start, tmp_path):
+    keys = tmp_path / "keys"
+    write_keys(keys, new_key())
+    with AuthCluster(server, flags=[f"--secret-key-file={keys}"]) as cluster:
+        publish(cluster.root, "acme/prod/flags", {"new": "yes"})
+        publish(cluster.root, "acme/prod/db", {"password": "planted"}, secret=True)
+        drivers = start(cluster)
+        drivers("follow", namespace="acme/prod/flags")
+        drivers("follow", namespace="acme/prod/db")
+        drivers("set_health", key="cannot log in with planted")
+
+        def reasons():
+            clients = cluster.root.Config.ListConfigClients(reveal_reasons=True).clients
+            found = [each.reason for each in clients if each.unhealthy]
+            return len(found) == len(NAMES) + 1 and found  # In Go, the health belongs to all followers of a client.
+
+        assert not any("planted" in reason for reason in wait_until(reasons, PATIENCE, "the reports", 0.1))

@@ -178,6 +178,13 @@ Script CutConnections(World& w) {
   }
 }
 
+Script RestartCanary(World& w) {
+  co_await w.For(12 - w.now());
+  const std::vector<Run*> all = w.Living();
+  const auto canary = std::ranges::find_if(all, [](const Run* run) { return run->has_release; });
+  if (canary != all.end()) w.End(**canary, /*says_goodbye=*/true);
+}
+
 // A host freezes for good, and the platform replaces its replica after a while.
 Script LoseHost(World& w) {
   co_await w.UntilSomeTime();
@@ -379,6 +386,11 @@ std::vector<Scenario> BadDays() {
        5},
       // The guard cannot tell this from a deployment with SIGKILL. The row only shows the score.
       {"one late crash after live apply", {}, Supervised(Causes(kCrashes, kLive, kLater)), 100},
+      {"crash at start, a canary restarts",
+       {RestartCanary},
+       {{Platform::kSystemd}, Causes(kCrashes, kStarts)},
+       0,
+       40},
       {"crash at every later start", {Deploys({.at = 1})}, Supervised(Causes(kCrashes, kStarts)), 5},
       {"unhealthy, a proxy cuts connections", {CutConnections}, Supervised(Causes(kUnhealthy))},
   };

@@ -128,8 +128,8 @@ class RenderedFile {
   std::string target_problem_ ABSL_GUARDED_BY(mutex_);  // empty while the target is as the agent left it
   std::condition_variable_any look_asked_;
   bool looks_now_ ABSL_GUARDED_BY(mutex_) = false;
-  client::ConfigFollower* started_follower_ ABSL_GUARDED_BY(mutex_) =
-      nullptr;  // `follower_`, for other threads
+  // `follower_`, for other threads.
+  client::ConfigFollower* started_follower_ ABSL_GUARDED_BY(mutex_) = nullptr;
 
   // Last: their threads use all of the above. The follower's waits for the other before it does anything.
   std::thread from_snapshot_;

@@ -15,9 +15,9 @@ type restartError string
 
 func (e restartError) Error() string { return "needs a restart: " + string(e) }
 
-// SetUnhealthy says that the program does not work at present. That holds the step of a rollout which has reached one
-// of the client's configurations, until SetHealthy. Operators see why. If one configuration has had a secret, they see
-// it only at those with secrets, where members protect it.
+// SetUnhealthy says that the program does not work at present. The guards of all its configurations count it as
+// unhealthy until SetHealthy. Operators see why. If one configuration has had a secret, they see it only at those with
+// secrets, where members protect it.
 func (c *Client) SetUnhealthy(why string) { c.health.set(healthState{isUnhealthy: true, why: why}) }
 
 // SetHealthy takes back SetUnhealthy.

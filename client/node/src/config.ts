@@ -78,7 +78,7 @@ export class ConfigFollower extends Follower<TypedConfig> {
     return this.value;
   }
 
-  /** Says that the program does not work at present. That holds a rollout's step until `setHealthy`. */
+  /** Says that the program does not work at present. A rollout's guard counts it until `setHealthy`. */
   setUnhealthy(why: string): void {
     this.#setHealth(plainLine(withoutSecrets(String(why), this.current)));
   }

@@ -70,7 +70,7 @@ class ConfigFollower(Follower[Config]):
         return self._state
 
     def set_unhealthy(self, why: str) -> None:
-        """Says that the program does not work at present. That holds a rollout's step until `set_healthy`."""
+        """Says that the program does not work at present. A rollout's guard counts it until `set_healthy`."""
         self._set_health(plain_text(without_secrets(str(why), self.current)))
 
     def set_healthy(self) -> None:
