@@ -21,7 +21,7 @@ cairn_library(cairn_member COLD
   SOURCES access_control.cc etcd_data.cc file_watch.cc frontend.cc guard_instances.cc main.cc member_events.cc
           member_tls.cc secret_key_file.cc server.cc settings_check.cc systemd.cc
   LINK cairn_access_api cairn_crash_report cairn_guard cairn_joining cairn_node cairn_prober cairn_protocols
-       cairn_key_fetcher cairn_storage)
+       cairn_key_fetcher cairn_prometheus_client cairn_storage)
 cairn_program(cairnd SOURCES protocols.cc LINK cairn_malloc cairn_member)
 cairn_link_first(cairnd cairn_raft cairn_unit_common cairn_unit_tables cairn_unit_storage cairn_unit_wire
                  cairn_unit_core cairn_unit_services cairn_unit_api cairn_balance cairn_proto cairn_messages

@@ -32,9 +32,17 @@ RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& ta
   return registry;
 }
 
+std::optional<PrometheusClient> PrometheusOf(const PrometheusOptions& options, Loop& loop) {
+  if (!options.url.has_value()) return std::nullopt;
+  return std::make_optional<PrometheusClient>(
+      loop, PrometheusClient::Options{*options.url, options.ca_file, options.authorization_file,
+                                      ProxySettings::ForHttps()});
+}
+
 // `health` need not be constructed yet, because only a timer uses it.
 ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, const Registry& registry,
-                              const HealthService* health, Logger& log) {
+                              const HealthService* health, std::optional<PrometheusClient>& prometheus,
+                              Logger& log) {
   ConfigOptions config;
   config.find_instance = std::bind_front(&GuardInstances::Find, std::make_shared<GuardInstances>(registry));
   config.visit_instances = [&registry](const v1::RolloutGuard& guard, const InstanceVisitor& visit) {
@@ -47,6 +55,7 @@ ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, const Registry
   config.has_overdue_instances = [health](const v1::RolloutGuard& guard) {
     return health->HasOverdue({std::string(NamespaceOrDefault(guard.service_namespace())), guard.service()});
   };
+  if (prometheus.has_value()) config.ask_metric = std::bind_front(&PrometheusClient::Ask, &*prometheus);
   config.secret_keys = &secret_keys;
   config.on_deleted = [&log](const ConfigDeleted& deleted) {
     log.Info("a configuration was deleted",
@@ -119,8 +128,9 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
       check_targets_(CheckTargetsOf(options)),
       registry_(member.kernel, member.queries,
                 RegistryOptionsOf(options, check_targets_, member.kernel, member.random)),
+      prometheus_(PrometheusOf(options.prometheus, member.loop)),
       config_(member.kernel, member.queries,
-              ConfigOptionsOf(member.secret_keys, registry_, &health_checks_, member.log)),
+              ConfigOptionsOf(member.secret_keys, registry_, &health_checks_, prometheus_, member.log)),
       prober_(member.loop, check_targets_),
       health_checks_({.floor_percent = options.health_floor_percent,
                       .floor_is_explicit = options.health_floor_is_explicit,

@@ -13,6 +13,7 @@
 #include "server/api/shared/protocol.h"
 #include "server/core/kernel/write_holds.h"
 #include "server/services/access/key_fetcher.h"
+#include "server/services/config/metrics/prometheus_client.h"
 #include "server/services/config/service/config_service.h"
 #include "server/services/health/asio_prober.h"
 #include "server/services/health/health_service.h"
@@ -56,6 +57,7 @@ class Frontend {
   const std::function<std::optional<v1::Finding>()> judge_files_;
   CheckTargets check_targets_;
   RegistryService registry_;
+  std::optional<PrometheusClient> prometheus_;
   ConfigService config_;
   AsioProber prober_;
   HealthService health_checks_;

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -216,6 +217,22 @@ void ReadProtocolSetting(Converter* in, const Setting& setting, SettingValues* v
   if (!status.ok()) in->Fail(setting.name, std::string(status.message()));
 }
 
+// No message quotes the URL, because it may hold a password.
+void ReadPrometheus(Converter* in, PrometheusOptions* prometheus) {
+  constexpr std::string_view kUrl = "prometheus-url";
+  prometheus->ca_file = in->Text("prometheus-ca-file");
+  prometheus->authorization_file = in->Text("prometheus-authorization-file");
+  if (in->Text(kUrl).empty()) return;
+  absl::StatusOr<CheckUrl> url = ParseCheckUrl(in->Text(kUrl));
+  if (!url.ok() || url->host.empty() || absl::StrContains(url->path, '?'))
+    return in->Fail(kUrl, "write it like http://prometheus:9090, or https://HOST/PREFIX");
+  if (!url->credentials.empty())
+    return in->Fail(kUrl, "put the login into --prometheus-authorization-file, as Basic BASE64");
+  if (!url->tls && !prometheus->ca_file.empty())
+    return in->Fail(kUrl, "--prometheus-ca-file needs an https URL");
+  prometheus->url = *std::move(url);
+}
+
 void ReadHealth(Converter* in, Options* options) {
   constexpr std::string_view kAllow = "check-allow-cidr";
   absl::StatusOr<std::vector<Cidr>> allowed = ParseCidrs(in->Text(kAllow));
@@ -408,6 +425,7 @@ void ReadOptions(Converter* in, StartRequest* request) {
   ReadSrvDiscovery(in, request);
   ReadDatacenter(in, &options);
   ReadHealth(in, &options);
+  ReadPrometheus(in, &options.prometheus);
   ReadLimits(in, &options);
   ReadCeilings(in, &options);
   ReadConnections(in, &options);

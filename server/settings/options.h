@@ -21,6 +21,7 @@
 #include "common/cidr.h"
 #include "common/held_directory.h"
 #include "common/member_set.h"
+#include "common/names/check_url.h"
 #include "common/url.h"
 #include "server/core/guard/auto_compaction.h"
 #include "server/settings/setting.h"
@@ -54,6 +55,13 @@ struct SecurityOptions {
   std::vector<std::string> host_whitelist;
 };
 
+// The server that rollouts ask for their metrics. Each file may be left out, and is read for each request.
+struct PrometheusOptions {
+  std::optional<CheckUrl> url;
+  std::string ca_file;
+  std::string authorization_file;
+};
+
 // The DNS SRV records that replace --initial-cluster.
 struct SrvDiscovery {
   std::string domain;  // empty: none
@@ -85,6 +93,8 @@ struct Options {
   absl::Duration max_expiry_delay;
   uint32_t health_floor_percent = 0;  // 0 = there is no floor
   bool health_floor_is_explicit = false;
+
+  PrometheusOptions prometheus;
 
   std::vector<InitialMember> initial_cluster;
   SrvDiscovery srv;          // While it is set, `initial_cluster` lists only this member.

@@ -10,6 +10,7 @@ constexpr std::string_view kMember = kMemberGroup;
 constexpr std::string_view kCluster = "Cluster";
 constexpr std::string_view kTiming = "Timing and limits";
 constexpr std::string_view kHealth = "Health checks";
+constexpr std::string_view kRollouts = "Metrics of rollouts";
 constexpr std::string_view kLogging = "Logging";
 constexpr std::string_view kSecurity = kSecurityGroup;
 
@@ -130,6 +131,12 @@ constexpr Setting kSettings[] = {
     {"max-expiry-delay", kHealth, "DURATION", "1m",
      "How long an instance may outlive its TTL after the loss of a member, or while its siblings are "
      "silent too; 0: not at all. The leader's setting counts"},
+    {"prometheus-url", kRollouts, "URL", "",
+     "The Prometheus that rollouts may query, like http://prometheus:9090; set it on all members"},
+    {"prometheus-ca-file", kRollouts, "FILE", "",
+     "Authorities for an https --prometheus-url [those of the system]"},
+    {"prometheus-authorization-file", kRollouts, "FILE", "",
+     "The whole value of the Authorization header for --prometheus-url, like Bearer TOKEN"},
     {"log-level", kLogging, "LEVEL", "info", "debug, info, warn or error"},
     {"log-format", kLogging, "FORMAT", "text", "text or json, one event a line"},
     {"log-outputs", kLogging, "OUTPUT", "stderr", "stderr or stdout"},

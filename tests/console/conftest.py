@@ -13,6 +13,7 @@ from browser import MEMBER_FLAGS, Console, chromium  # noqa: E402
 from calls import Calls  # noqa: E402
 from harness import Cluster, find_build_directory, find_server  # noqa: E402
 from harness.auth import send_http  # noqa: E402
+from harness.mock_prometheus import MockPrometheus  # noqa: E402
 from harness.secret_keys import new_key, write_keys  # noqa: E402
 
 
@@ -23,9 +24,16 @@ def driver():
 
 
 @pytest.fixture(scope="session")
-def cluster(tmp_path_factory):
+def prometheus():
+    with MockPrometheus() as running:
+        yield running
+
+
+@pytest.fixture(scope="session")
+def cluster(tmp_path_factory, prometheus):
     keys = write_keys(tmp_path_factory.mktemp("keys") / "keys", new_key())
-    with Cluster(find_server(None), flags=[*MEMBER_FLAGS, f"--secret-key-file={keys}"]) as running:
+    flags = [*MEMBER_FLAGS, f"--secret-key-file={keys}", f"--prometheus-url={prometheus.url}"]
+    with Cluster(find_server(None), flags=flags) as running:
         yield running
 
 

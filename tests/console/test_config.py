@@ -1,6 +1,9 @@
 """Configurations: items, drafts, history and rollouts."""
 
+import json
+
 from browser import HTML, Document
+from harness.mock_prometheus import vector
 
 
 def report(calls, namespace, client, **fields):
@@ -186,6 +189,35 @@ def test_a_rollout_with_a_clock_is_paused_and_shows_its_canaries_and_unhealthy_i
     assert report(calls, name, "a", rejected=True)
     console.expect("is aborted", "roll out release 2 again")
     console.check_clean()
+
+
+def test_a_rollout_draws_its_metrics_and_names_the_clients_that_need_a_restart(console, calls, watch, prometheus):
+    name = "metrics/prod/shop"
+    calls.publish(name, {"port": "80"})
+    for client in ("a", HTML):
+        watch("config", namespace=name, id=client)
+    prometheus.answers |= {HTML: vector(0.3), "orders": (503, json.dumps({"error": HTML}))}
+    prometheus.earlier[HTML] = vector(0.01)
+    metrics = [
+        {"name": "errors", "query": HTML, "max": 0.05, "for_s": 600},
+        {"name": "orders", "query": "orders", "min": 2},
+    ]
+    steps = [{"selectors": [{"percent": 100}]}]
+    calls.publish(name, {"port": "81"}, rollout={"bake_s": 100, "steps": steps, "guard": {"metrics": metrics}})
+    console.open("rollout", namespace=name)
+    console.expect("0 of 2 selected clients")
+    assert report(calls, name, "a")
+    assert report(calls, name, HTML, needs_restart=True, reason="only a restart changes port")
+    console.expect(
+        "waits for its metrics", "errors above 0.05 for 10 min of a step", f"1 client needs a restart: {HTML}"
+    )
+    console.expect("0.3", "beyond its limit", "at most 0.05", "It was 0.01", "Step 1", within=".metrics")
+    console.expect("no value", "at least 2", HTML, within=".metrics")
+    calls.post("/v1/config/promote-rollout", namespace=name, complete=True)
+    console.expect("is completed", "It was 0.01")
+    console.open("config", namespace=name)
+    console.click("Show why")
+    console.expect("Clients that need a restart", "1 watching", "only a restart changes port")
 
 
 def test_html_in_a_configuration_and_its_aborted_rollout_is_shown_as_text(console, calls, watch):

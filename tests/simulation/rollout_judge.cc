@@ -193,6 +193,53 @@ Script LoseHost(World& w) {
   Add(w, run.space, run.slot, w.Between(35, 55));
 }
 
+// --- What happens to metrics ---
+
+void HasLittleTraffic(World& w) { w.prometheus.requests_per_s = 0.3; }
+
+// Prometheus is away for up to a minute, about a fifth of the time.
+Script LeaveGaps(World& w) {
+  for (;;) {
+    co_await w.For(w.Between(5, 240));
+    w.prometheus.is_down = true;
+    co_await w.For(w.Between(1, 60));
+    w.prometheus.is_down = false;
+  }
+}
+
+Script StopPrometheus(World& w) {
+  co_await w.For(w.Between(-20, w.bake) - w.now());
+  w.prometheus.is_down = true;
+  w.harmed_at = w.now();
+}
+
+// A fault elsewhere fails half of all requests for a few seconds.
+Script Blip(World& w) {
+  co_await w.UntilSomeTime();
+  w.prometheus.shared_failures = 0.5;
+  co_await w.For(w.Between(1, 20));
+  w.prometheus.shared_failures = 0;
+}
+
+// The release before has failed requests until just before the rollout, or still does.
+Script FailBefore(World& w, bool is_over) {
+  co_await w.For(-120 - w.now());
+  for (Run* run : w.Living()) run->failing_share = 0.3;
+  co_await w.For(115);
+  for (Run* run : w.Living()) run->failing_share = is_over ? 0 : run->failing_share;
+}
+
+// The run fails requests for `on` seconds, and then works for `off` seconds.
+Script FailRequests(World& w, Run& run, int on, int off) {
+  w.harmed_at = w.harmed_at.value_or(w.now());
+  while (run.is_alive) {
+    run.failing_share = 0.3;
+    co_await w.For(on);
+    run.failing_share = 0;
+    co_await w.For(off);
+  }
+}
+
 // --- What releases do ---
 
 enum class Effect : uint8_t { kRejects, kNeedsRestart, kCrashes, kExits, kFailsProbe, kHangs, kUnhealthy };
@@ -299,6 +346,10 @@ World::Setup Changed(bool World::Setup::* field, bool value, World::Setup setup)
   return setup;
 }
 
+World::Setup Measured(World::Reaction release = nullptr) {
+  return Changed(&World::Setup::has_metric, true, Supervised(std::move(release)));
+}
+
 std::vector<Scenario> GoodDays() {
   const Event recreate = [](World& w) { Deploy(w, {.kills = w.is_lucky, .batch = 1}); };
   return {
@@ -336,11 +387,23 @@ std::vector<Scenario> GoodDays() {
       {"a frozen host is replaced", {LoseHost}, RandomIds(), 20},
       {"a sick pod, lost member", {With(Sicken, 0, false), LoseMember}, Supervised(), 10},
       {"a proxy cuts connections", {CutConnections}, Supervised()},
+      {"metrics, deployment", {Deploys()}, Measured()},
+      {"metrics, little traffic", {HasLittleTraffic}, Measured()},
+      {"metrics, gaps and a lost member", {LeaveGaps, LoseMember}, Measured(), 5},
+      {"metrics, a blip", {Blip}, Measured(), 5},
+      {"metrics, just after a bad release", {With(FailBefore, true)}, Measured()},
+      {"metrics, a revert of errors",
+       {With(FailBefore, false), LeaveGaps},
+       Changed(&World::Setup::is_repair, true, Measured())},
+      {"metrics, a revert without Prometheus",
+       {StopPrometheus},
+       Changed(&World::Setup::is_repair, true, Measured())},
   };
 }
 
 std::vector<Scenario> BadDays() {
   using enum Effect;
+  const World::Setup fails = Measured([](World& w, Run& run) { FailRequests(w, run, 100'000, 0); });
   return {
       {"rejected", {}, Anywhere(Causes(kRejects)), 0, 10},
       {"crash always", {}, Anywhere(Causes(kCrashes)), 0, 30},
@@ -393,6 +456,15 @@ std::vector<Scenario> BadDays() {
        40},
       {"crash at every later start", {Deploys({.at = 1})}, Supervised(Causes(kCrashes, kStarts)), 5},
       {"unhealthy, a proxy cuts connections", {CutConnections}, Supervised(Causes(kUnhealthy))},
+      {"metrics, errors", {}, fails, 0, 210},
+      {"metrics, errors, deployment", {Deploys()}, fails},
+      {"metrics, errors, gaps and a lost member", {LeaveGaps, LoseMember}, fails},
+      {"metrics, errors after a bad release", {With(FailBefore, true)}, fails},
+      {"metrics, errors that flap", {}, Measured([](World& w, Run& run) {
+         FailRequests(w, run, w.prometheus.range() / 2, w.prometheus.range());
+       })},
+      {"metrics, a revert that raises errors", {}, Changed(&World::Setup::is_repair, true, fails)},
+      {"metrics, Prometheus stays away", {StopPrometheus}, Measured()},
   };
 }
 

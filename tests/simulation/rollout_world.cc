@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "common/lifetime.h"
 #include "server/services/config/service/config_service.h"
 
 namespace cairn::sim {
@@ -33,11 +34,21 @@ struct RolloutWorld::Served {
     options.visit_instances = [this](const v1::RolloutGuard&, const server::InstanceVisitor& visit) {
       for (const auto& [id, instance] : world.instances_) visit(id, id, instance.health);
     };
+    options.ask_metric = [this](const server::MetricQuestion& question, auto done) {
+      const server::MetricValue value =
+          world.prometheus.ValueAt(question.time_ms.has_value() ? world.started_at_ : world.now_);
+      world.scheduler_.After(absl::Milliseconds(value.ok() ? 50 : 5000),
+                             lifetime.Guard([this, value, done = std::move(done)]() mutable {
+                               loop.Post([value, done = std::move(done)]() mutable { done(value); });
+                             }));
+    };
     return options;
   }
 
   RolloutWorld& world;
   server::Node& node;
+  server::Loop& loop = node.loop();
+  Lifetime lifetime;
   server::ConfigService config{node, node.queries(), Options()};
 };
 
@@ -111,6 +122,13 @@ v1::Rollout RolloutWorld::Play() {
       const bool is_up = std::ranges::any_of(
           Living(), [](const Run* run) { return run->slot >= 0 && !run->version.empty(); });
       if (has_service_ && is_up) request.mutable_rollout()->mutable_guard()->set_service("shop");
+      if (setup.has_metric) {
+        v1::RolloutMetric& metric = *request.mutable_rollout()->mutable_guard()->add_metrics();
+        metric.set_name("errors");
+        metric.set_query(absl::StrCat("failing_share[", prometheus.range(), "s]"));
+        metric.set_max(0.05);
+      }
+      started_at_ = now_;
       Publish(request).IgnoreError();  // The leader may be away, and the next second tries again.
       rollout_id_ = Status().id();
     }
@@ -212,6 +230,8 @@ void RolloutWorld::Live(Run& run) {
   setup.fetches ? Fetch(run) : Follow(run);
   if (run.version.empty() || !run.is_alive) return;
   const bool is_healthy = run.troubles.empty();
+  if (setup.has_metric && is_healthy && now_ > -200)
+    prometheus.Serve(now_, run.serial, run.failing_share, dice_);
   const std::string verdict = absl::StrCat(run.version, run.rejects, run.needs_restart, is_healthy);
   if (run.connection != nullptr && !run.connection->last.version().empty() &&
       std::exchange(run.reported, verdict) != verdict)
@@ -246,6 +266,7 @@ void RolloutWorld::Take(Run& run, const std::string& version) {
   if (is_first) run.began_on_release = gets_release;
   if (is_first && on_start) on_start(*this, run);
   if (gets_release) run.troubles.erase("old release");
+  if (gets_release) run.failing_share = 0;
   if (gets_release && setup.release) setup.release(*this, run);
 }
 

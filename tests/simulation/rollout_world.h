@@ -18,6 +18,7 @@
 #include "proto/cairn/v1/config.pb.h"
 #include "server/services/config/instance_health.h"
 #include "tests/simulation/judge.h"
+#include "tests/simulation/rollout_metrics.h"
 
 namespace cairn::sim {
 
@@ -45,6 +46,7 @@ class RolloutWorld {
     bool is_alive = true, has_release = false, began_on_release = false, rejects = false,
          needs_restart = false;
     std::optional<int> hangs_since = {};
+    double failing_share = 0;  // of its requests
     std::string version = {}, reported = {};
     int64_t revision = 0;
     int connects_at = 0;
@@ -55,7 +57,8 @@ class RolloutWorld {
     std::vector<Platform> platforms;
     Reaction release = nullptr;  // what the release does to a run
     bool has_pods = true, is_repair = false;
-    bool fetches = false;  // The programs use Spring's own client, and are refreshed once a minute.
+    bool fetches = false;     // The programs use Spring's own client, and are refreshed once a minute.
+    bool has_metric = false;  // At most 5 % of each program's requests may fail.
   };
   struct Sleep {
     static bool await_ready() { return false; }
@@ -115,6 +118,7 @@ class RolloutWorld {
   std::optional<int> harmed_at;
   std::string mistake;  // that a script has found in the choice of canaries
   Reaction on_start;
+  SimulatedPrometheus prometheus{std::min(bake, 60)};
 
  private:
   absl::Status Publish(v1::PublishRequest request);
@@ -136,6 +140,7 @@ class RolloutWorld {
       setup.fetches || dice_.Chance(0.5);  // Otherwise the programs report their health themselves.
   int now_ = -900;
   int64_t rollout_id_ = 0;
+  int started_at_ = 0;  // the second in which the rollout began
   std::deque<Run> runs_;
   std::map<std::string, Instance> instances_;  // by id
   std::multimap<int, std::coroutine_handle<>> agenda_;

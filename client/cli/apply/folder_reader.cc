@@ -12,6 +12,7 @@
 #include "client/cli/apply/folder_files.h"
 #include "client/cli/apply/rights_reader.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/rollout_metrics.h"
 #include "client/cli/config/rollout_options.h"
 #include "client/terminal/text.h"
 #include "common/formats/properties_reader.h"
@@ -60,15 +61,17 @@ void ReadRollout(YamlFile& file, const Node& node, DeclaredConfig* config) {
   config->reverts_repair = !section.Has("repair") || section.Flag("repair");
   options.deadline = text("deadline");
   options.require_restart = section.Flag("require-restart");
+  if (section.Has("metrics")) options.metrics = ReadMetrics(file, *node.Find("metrics"));
   if (section.Has("max-rejected"))
     options.max_rejected = section.Number("max-rejected", 0, 0, std::numeric_limits<uint32_t>::max());
   options.max_rejected_percent = ReadPercent(section, "max-rejected-percent");
   options.min_applied_percent = ReadPercent(section, "min-applied-percent").value_or(0);
   section.RefuseOthers();
   using Pair = std::pair<const char*, const char*>;
-  for (const auto& [key, needed] : {Pair{"max-unhealthy", "service"}, Pair{"service-namespace", "service"},
-                                    Pair{"require-restart", "bake"}, Pair{"min-applied-percent", "within"},
-                                    Pair{"within", "min-applied-percent"}}) {
+  for (const auto& [key, needed] :
+       {Pair{"max-unhealthy", "service"}, Pair{"service-namespace", "service"},
+        Pair{"require-restart", "bake"}, Pair{"metrics", "bake"}, Pair{"min-applied-percent", "within"},
+        Pair{"within", "min-applied-percent"}}) {
     if (section.Has(key) && !section.Has(needed))
       section.Fail(key, absl::StrCat("it needs ", needed, " too"));
   }

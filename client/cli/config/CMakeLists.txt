@@ -2,8 +2,8 @@
 cairn_library(cairn_cli_config UNOPTIMISED
   SOURCES config_arguments.cc config_changes.cc config_files.cc config_reads.cc config_rebase.cc config_reencrypt.cc
           config_releases.cc config_rollout.cc config_watch.cc environments.cc large_edits.cc publish_requests.cc
-          rollout_options.cc rollout_watch.cc spring_import.cc stored_items.cc
-  LINK cairn_cli cairn_cli_config_files)
+          rollout_metrics.cc rollout_options.cc rollout_watch.cc spring_import.cc stored_items.cc
+  LINK cairn_agent_settings cairn_cli cairn_cli_config_files)
 
 # Readers and printers of configurations.
 cairn_library(cairn_cli_config_files UNOPTIMISED

@@ -447,7 +447,7 @@ void AddDiff(CLI::App& config, Action* action) {
 struct ClientsArguments {
   std::string name_space;
   uint32_t limit = 0;
-  bool reveal = false;
+  bool reveal = false, needing_restart = false;
 };
 
 int Clients(Session& session, const ClientsArguments& arguments) {
@@ -455,8 +455,15 @@ int Clients(Session& session, const ClientsArguments& arguments) {
   request.set_namespace_(arguments.name_space);
   request.set_limit(arguments.limit);
   request.set_reveal_reasons(arguments.reveal);
+  if (arguments.needing_restart) request.set_only_needing_restart(true);
   const auto response = ConfigClient(session.client()).Clients(request);
   if (!response.ok()) return session.Fail(response.status());
+  // An older member ignores the filter.
+  if (arguments.needing_restart &&
+      (!response->fetches().empty() ||
+       !std::ranges::all_of(response->clients(), &v1::ConfigClientInfo::needs_restart)))
+    return session.Fail(
+        absl::FailedPreconditionError("this member is too old for --needing-restart: upgrade it"));
   if (session.json()) {
     Json unanswered = Json::array();
     for (const auto& member : response->unanswered()) {
@@ -519,6 +526,8 @@ void AddClients(CLI::App& config, Action* action) {
                       "TENANT/ENVIRONMENT/APPLICATION; all when left out");
   command->add_option("--limit", arguments->limit, "Show at most this many; 1000 when left out")
       ->check(CLI::Range(1, 10'000));
+  command->add_flag("--needing-restart", arguments->needing_restart,
+                    "Only those that need a restart to use their release, also in the namespace's children");
   AddRevealReasons(*command, &arguments->reveal);
   Runs(command, action, arguments, Clients);
 }

@@ -1,6 +1,8 @@
 // config rollout start, status, promote, pause, resume, abort, watch.
+#include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -9,6 +11,7 @@
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/publish_requests.h"
+#include "client/cli/config/rollout_metrics.h"
 #include "client/cli/config/rollout_options.h"
 #include "client/cli/config/rollout_text.h"
 #include "client/cli/config/rollout_watch.h"
@@ -73,17 +76,25 @@ struct StartArguments {
   uint64_t to = 0;
   SecretChoice secrets;
   RolloutOptions options;
+  std::optional<std::string> metrics_file;
   bool watch = false;
 };
 
 int Start(Session& session, const StartArguments& arguments) {
-  absl::StatusOr<v1::RolloutPlan> plan = PlanOf(arguments.options);
+  RolloutOptions options = arguments.options;
+  if (arguments.metrics_file.has_value()) {
+    absl::StatusOr<std::vector<v1::RolloutMetric>> metrics = ReadMetricsFile(*arguments.metrics_file);
+    if (!metrics.ok()) return session.FailUsage(metrics.status());
+    options.metrics = *std::move(metrics);
+  }
+  absl::StatusOr<v1::RolloutPlan> plan = PlanOf(options);
   if (!plan.ok()) return session.FailUsage(plan.status());
-  if (arguments.options.needs_canary_level()) {
-    const absl::Status known = CheckKnowsBaking(session, arguments.publication.name_space,
-                                                "--deadline, --repair and --require-restart need", 14);
+  if (options.needs_canary_level()) {
+    const absl::Status known =
+        CheckKnowsBaking(session, arguments.publication.name_space,
+                         "--deadline, --metrics, --repair and --require-restart need", 14);
     if (!known.ok()) return session.Fail(known);
-  } else if (arguments.options.needs_baking_level()) {
+  } else if (options.needs_baking_level()) {
     const absl::Status known =
         CheckKnowsBaking(session, arguments.publication.name_space, "--bake, --max-lost and --service need");
     if (!known.ok()) return session.Fail(known);
@@ -140,6 +151,7 @@ void AddStart(CLI::App& rollout, Action* action) {
       "that has not ended after three bakes and ten minutes.\n\n"
       "Examples:\n"
       "  cairn config rollout start acme/prod/shop next --bake 10m --watch\n"
+      "  cairn config rollout start acme/prod/shop next --bake 10m --metrics shop.yaml\n"
       "  cairn config rollout start acme/prod/shop next --step 5% --bake 10m --service shop --max-unhealthy "
       "1\n"
       "  cairn config rollout start acme/prod/shop next --step label:canary=yes --step 10% --step 50%\n"
@@ -164,6 +176,11 @@ void AddStart(CLI::App& rollout, Action* action) {
                           "Go to the next step after this time, as in 10m, if the guard holds");
   command->add_option("--deadline", arguments->options.deadline,
                       "Abort when a step has not ended after this time, as in 1h");
+  command
+      ->add_option("--metrics", arguments->metrics_file,
+                   "A YAML file with Prometheus queries and their limits, which each step must keep")
+      ->type_name("FILE")
+      ->needs(bake);
   command
       ->add_flag("--repair", arguments->options.repair,
                  "It ends an outage: skip the steps, unless most clients have been healthy for a minute")
@@ -220,6 +237,21 @@ int PrintRolloutAnswer(Session& session, const absl::StatusOr<v1::GetRolloutResp
   return kExitOk;
 }
 
+// Returns the first few. The status is of use without them, so an error gives none.
+v1::ListConfigClientsResponse ClientsNeedingRestart(Session& session, const std::string& name_space,
+                                                    bool reveal) {
+  v1::ListConfigClientsRequest request;
+  request.set_namespace_(name_space);
+  request.set_only_needing_restart(true);
+  request.set_reveal_reasons(reveal);
+  request.set_limit(10);
+  v1::ListConfigClientsResponse list =
+      ConfigClient(session.client()).Clients(request).value_or(v1::ListConfigClientsResponse());
+  // An older member ignores the filter.
+  const bool is_filtered = std::ranges::all_of(list.clients(), &v1::ConfigClientInfo::needs_restart);
+  return is_filtered ? list : v1::ListConfigClientsResponse();
+}
+
 struct RolloutStatusArguments {
   std::string name_space;
   bool reveal = false;
@@ -230,15 +262,25 @@ int RolloutStatus(Session& session, const RolloutStatusArguments& arguments) {
   request.set_namespace_(arguments.name_space);
   request.set_reveal_reasons(arguments.reveal);
   const auto response = ConfigClient(session.client()).GetRollout(request);
-  if (response.ok() && !response->has_rollout()) {
-    if (session.json()) {
-      session.PrintJson({{"header", ToJson(response->header())}});
-    } else {
-      session.out() << Printable(arguments.name_space) << " has had no rollout\n";
-    }
-    return kExitNo;
+  if (!response.ok()) return session.FailOrNo(response.status());
+  const v1::ListConfigClientsResponse restarts =
+      ClientsNeedingRestart(session, arguments.name_space, arguments.reveal);
+  const int code = response->has_rollout() ? kExitOk : kExitNo;
+  if (session.json()) {
+    Json all = {{"header", ToJson(response->header())}};
+    if (response->has_rollout()) all["rollout"] = ToJson(response->rollout());
+    for (const v1::ConfigClientInfo& client : restarts.clients())
+      all["needing_restart"].push_back(ToJson(client));
+    session.PrintJson(all);
+    return code;
   }
-  return PrintRolloutAnswer(session, response);
+  if (response->has_rollout()) {
+    PrintRollout(session.out(), response->rollout());
+  } else {
+    session.out() << Printable(arguments.name_space) << " has had no rollout\n";
+  }
+  PrintRestarts(session.out(), arguments.name_space, restarts);
+  return code;
 }
 
 struct MoveArguments {

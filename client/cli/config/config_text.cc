@@ -360,6 +360,7 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
   PrintField(out, "guard", absl::StrJoin(rules, ", "));
   PrintField(out, "clients", ProgressText(rollout));
   PrintField(out, "canaries", CanariesText(rollout));
+  for (const std::string& line : MetricLines(rollout)) PrintField(out, "metric", line);
   if (rollout.has_deadline_in_s()) {
     PrintField(out, "deadline",
                absl::StrCat("the rollout ", rollout.plan().repair() ? "completes" : "aborts", " in ",
@@ -374,6 +375,18 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
   }
   PrintField(out, "reason", WithChild(rollout, rollout.reason()));
   PrintField(out, "next", AdviceAfterAbort(rollout));
+}
+
+void PrintRestarts(std::ostream& out, const std::string& name_space,
+                   const v1::ListConfigClientsResponse& list) {
+  for (const v1::ConfigClientInfo& client : list.clients()) {
+    PrintField(out, "restart",
+               Cell(absl::StrCat(client.client_id(),
+                                 client.namespace_() == name_space ? "" : " of " + client.namespace_(),
+                                 client.reason().empty() ? "" : ": ", client.reason())));
+  }
+  if (list.more())
+    PrintField(out, "restart", "and others: cairn config clients --needing-restart " + Printable(name_space));
 }
 
 std::string ProgressText(const v1::Rollout& rollout) {

@@ -65,6 +65,9 @@ void PrintItems(std::ostream& out, const std::vector<v1::ConfigItem>& items);
 // All that is known of one, a line each.
 void PrintRelease(std::ostream& out, const v1::ConfigRelease& release);
 void PrintRollout(std::ostream& out, const v1::Rollout& rollout);
+// One line for each client that needs a restart.
+void PrintRestarts(std::ostream& out, const std::string& name_space,
+                   const v1::ListConfigClientsResponse& list);
 
 // How far a rollout is: "step 1 of 3: 5 of 9 applied, 1 rejected, 2 silent, 0 lost; next step in 7m".
 std::string ProgressText(const v1::Rollout& rollout);

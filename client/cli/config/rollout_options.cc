@@ -85,6 +85,7 @@ absl::StatusOr<v1::RolloutPlan> PlanOf(const RolloutOptions& options) {
     guard.set_min_applied_percent(options.min_applied_percent);
     guard.set_within_s(*within);
   }
+  guard.mutable_metrics()->Assign(options.metrics.begin(), options.metrics.end());
   if (guard.ByteSizeLong() > 0) *plan.mutable_guard() = guard;
   return plan;
 }

@@ -8,6 +8,7 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "client/terminal/text.h"
+#include "common/metric_text.h"
 
 namespace cairn::client {
 namespace {
@@ -29,6 +30,8 @@ std::string WaitText(const v1::Rollout& rollout) {
       return "waits for the guard's --within";
     case v1::ROLLOUT_WAIT_EVIDENCE:
       return "waits for evidence";
+    case v1::ROLLOUT_WAIT_METRIC:
+      return "waits for its metrics";
     default:
       return "waits";
   }
@@ -57,6 +60,21 @@ void AddLimitsOnFaults(const v1::RolloutGuard& guard, Json* json) {
   if (!guard.service_namespace().empty()) (*json)["service_namespace"] = guard.service_namespace();
   if (guard.has_max_unhealthy()) (*json)["max_unhealthy"] = guard.max_unhealthy();
   if (guard.has_max_unhealthy_percent()) (*json)["max_unhealthy_percent"] = guard.max_unhealthy_percent();
+}
+
+const v1::RolloutMetricState& StateOfMetric(const v1::Rollout& rollout, int index) {
+  return index < rollout.metrics_size() ? rollout.metrics(index) : v1::RolloutMetricState::default_instance();
+}
+
+Json MetricToJson(const v1::RolloutMetric& metric, const v1::RolloutMetricState& state) {
+  Json json = {{"name", metric.name()}, {"query", metric.query()}};
+  json[metric.has_max() ? "max" : "min"] = metric.has_max() ? metric.max() : metric.min();
+  json["for_s"] = metric.for_s();
+  if (state.has_value()) json["value"] = state.value();
+  if (!state.problem().empty()) json["problem"] = state.problem();
+  if (state.has_before()) json["before"] = state.before();
+  json["beyond_s"] = state.beyond_ms() / 1000;
+  return json;
 }
 
 }  // namespace
@@ -106,6 +124,26 @@ std::string CanariesText(const v1::Rollout& rollout) {
                                   : canary.id() + " of " + canary.namespace_()));
   return absl::StrJoin(names, ", ") +
          (!names.empty() && names.size() < rollout.selected() ? " and others" : "");
+}
+
+std::vector<std::string> MetricLines(const v1::Rollout& rollout) {
+  std::vector<std::string> lines;
+  const bool runs = rollout.state() == v1::ROLLOUT_STATE_RUNNING;
+  for (const v1::RolloutMetric& metric : rollout.plan().guard().metrics()) {
+    const v1::RolloutMetricState& state = StateOfMetric(rollout, static_cast<int>(lines.size()));
+    std::string line = absl::StrCat(metric.name(), runs ? " is " : " was ",
+                                    state.has_value() ? MetricNumber(state.value()) : "unknown",
+                                    metric.has_max() ? ", and may be at most " : ", and must be at least ",
+                                    metric.has_max() ? metric.max() : metric.min());
+    if (state.has_before()) absl::StrAppend(&line, "; ", MetricNumber(state.before()), " before the rollout");
+    if (runs && state.beyond_ms() > 0) {
+      absl::StrAppend(&line, "; beyond its limit for ", state.beyond_ms() / 1000, "s of the ", metric.for_s(),
+                      "s that abort");
+    }
+    if (!state.problem().empty()) absl::StrAppend(&line, "; ", state.problem());
+    lines.push_back(Printable(line));
+  }
+  return lines;
 }
 
 std::string AdviceAfterAbort(const v1::Rollout& rollout) {
@@ -158,6 +196,8 @@ void AddClockAndFaults(const v1::Rollout& rollout, Json* json) {
   if (rollout.plan().requires_restart()) all["requires_restart"] = true;
   for (const v1::RolloutCanary& canary : rollout.canaries())
     all["canaries"].push_back({{"namespace", canary.namespace_()}, {"id", BytesToJson(canary.id())}});
+  for (int i = 0; i < rollout.plan().guard().metrics_size(); ++i)
+    all["metrics"].push_back(MetricToJson(rollout.plan().guard().metrics(i), StateOfMetric(rollout, i)));
   if (rollout.plan().bake_s() == 0) return;
   all["bake_s"] = rollout.plan().bake_s();
   all["skipped_steps"] =

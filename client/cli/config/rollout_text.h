@@ -21,6 +21,8 @@ std::string ClockText(const v1::Rollout& rollout);
 std::string FetchersText(const v1::Rollout& rollout);
 // The ids of the first canaries, or "".
 std::string CanariesText(const v1::Rollout& rollout);
+// One line for each metric, such as "errors is 0.01, at most 0.05; 0 before".
+std::vector<std::string> MetricLines(const v1::Rollout& rollout);
 // What to do next. Empty unless the guard has aborted the rollout.
 std::string AdviceAfterAbort(const v1::Rollout& rollout);
 // Such as "at most 10 % lost".

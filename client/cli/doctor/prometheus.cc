@@ -9,6 +9,7 @@
 #include "absl/strings/strip.h"
 #include "common/http/ask_once.h"
 #include "common/http/client_tls.h"
+#include "common/http/request_text.h"
 #include "nlohmann/json.hpp"
 
 namespace cairn::client {
@@ -21,11 +22,11 @@ constexpr const char* kScrapedMembersCall = "query?query=etcd_server_id%7Bjob%3D
 // Returns the array `field` of the answer's data.
 absl::StatusOr<nlohmann::json> CallPrometheus(const server::CheckUrl& url, absl::Duration timeout,
                                               const char* call, const char* field) {
-  std::string request = absl::StrCat("GET ", absl::StripSuffix(url.path, "/"), "/api/v1/", call,
-                                     " HTTP/1.1\r\nHost: ", url.HostHeader(), "\r\nConnection: close\r\n");
-  if (!url.credentials.empty())
-    absl::StrAppend(&request, "Authorization: Basic ", absl::Base64Escape(url.credentials), "\r\n");
-  request += "\r\n";
+  server::CheckUrl route_of_call = url;
+  route_of_call.path = absl::StrCat(absl::StripSuffix(url.path, "/"), "/api/v1/", call);
+  const std::string request = RequestText(
+      route_of_call,
+      url.credentials.empty() ? "" : "Authorization: Basic " + absl::Base64Escape(url.credentials) + "\r\n");
   boost::asio::ssl::context tls = ClientTls(/*verifies=*/url.tls);
   const ClientConnection::Route route{.url = {url.host, url.port, url.tls}, .tls = &tls};
   const absl::StatusOr<HttpAnswer> answer = AskOnce(route, request, kMostPrometheusBytes, timeout);

@@ -22,6 +22,17 @@
 namespace cairn::server {
 namespace {
 
+v1::Finding JudgeMissingPrometheus(uint64_t member) {
+  v1::Finding finding;
+  finding.set_severity(v1::Finding::WARNING);
+  finding.set_check("prometheus");
+  finding.set_member_id(member);
+  finding.set_text(
+      "rollouts use metrics, but this member has no --prometheus-url, so they wait while it leads");
+  finding.set_next_step("give all members the same --prometheus-url, and restart them one by one");
+  return finding;
+}
+
 using internal::MemberChange;
 
 void Fail(rpc::Call& call, ClientError error) {
@@ -263,6 +274,7 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
       options.config == nullptr || measured.is_new ? ConfigHealth() : options.config->health();
   for (const v1::Finding& finding : JudgeSecretKeys(measured.self.value(), config))
     measured.security.push_back(finding);
+  if (config.lacks_prometheus) measured.security.push_back(JudgeMissingPrometheus(measured.self.value()));
 
   v1::DiagnoseResponse response;
   response.mutable_secret_keys()->Add(config.secret_keys.begin(), config.secret_keys.end());

@@ -17,10 +17,13 @@ namespace {
 // A mistyped field is refused, because it could turn a rejection into an acceptance.
 absl::Status CheckVerdict(const formats::Node& verdict) {
   using Kind = formats::Node::Kind;
-  const std::map<std::string_view, Kind> fields = {{"id", Kind::kString},        {"runId", Kind::kString},
-                                                   {"versions", Kind::kMap},     {"accepted", Kind::kMap},
-                                                   {"rejected", Kind::kBoolean}, {"reason", Kind::kString},
-                                                   {"closing", Kind::kBoolean}};
+  const std::map<std::string_view, Kind> fields = {
+      {"id", Kind::kString},         {"runId", Kind::kString},
+      {"versions", Kind::kMap},      {"accepted", Kind::kMap},
+      {"rejected", Kind::kBoolean},  {"reason", Kind::kString},
+      {"closing", Kind::kBoolean},   {"started", Kind::kMap},
+      {"note", Kind::kString},       {"needsRestart", Kind::kBoolean},
+      {"unhealthy", Kind::kBoolean}, {"reasonHasNoSecret", Kind::kBoolean}};
   if (!verdict.IsMap()) return absl::InvalidArgumentError("a verdict is a JSON object");
   for (const formats::Node& field : verdict.children) {
     if (const auto known = fields.find(field.key); known == fields.end() || known->second != field.kind)
@@ -44,6 +47,13 @@ v1::ReportConfigRequest ReportOn(const std::string& name_space, const formats::N
   // Blame only the sources that have changed since the application last accepted its environment.
   report.set_rejected(text(&verdict, "rejected") == "true" &&
                       report.version() != text(verdict.Find("accepted"), name_space));
+  // Likewise, only a source that has changed since the start can be the reason for a restart.
+  if (text(&verdict, "needsRestart") == "true" &&
+      report.version() != text(verdict.Find("started"), name_space))
+    report.set_needs_restart(true);
+  if (text(&verdict, "unhealthy") == "true") report.set_unhealthy(true);
+  if (text(&verdict, "reasonHasNoSecret") == "true") report.set_reason_has_no_secret(true);
+  if (report.needs_restart() || report.unhealthy()) report.set_reason(text(&verdict, "note"));
   if (report.rejected()) report.set_reason(text(&verdict, "reason"));
   return report;
 }

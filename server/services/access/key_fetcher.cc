@@ -2,19 +2,16 @@
 
 #include <algorithm>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "boost/asio/co_spawn.hpp"
-#include "boost/asio/executor_work_guard.hpp"
 #include "common/crypto/x509.h"
 #include "common/file.h"
-#include "common/http/client_connection.h"
 #include "common/http/client_tls.h"
+#include "common/http/request_text.h"
+#include "common/http/request_thread.h"
 #include "common/saved_ascii.h"
 
 namespace cairn::server {
@@ -54,59 +51,24 @@ absl::Status OfferCertificate(const KeyFetcher::Options& options, asio::ssl::con
                    cause.ok() ? "the key does not fit the certificate" : cause.message()));
 }
 
-std::string RequestText(const DocumentRequest& request, const CheckUrl& url, std::string headers) {
+std::string HeadersFor(const DocumentRequest& request, std::string headers) {
   if (!request.basic_login.empty())
     absl::StrAppend(&headers, "Authorization: Basic ", absl::Base64Escape(request.basic_login), "\r\n");
-  if (!request.form.empty()) {
-    absl::StrAppend(&headers, "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: ",
-                    request.form.size(), "\r\n");
-  }
-  return absl::StrCat(request.form.empty() ? "GET " : "POST ", url.path.empty() ? "/" : url.path,
-                      " HTTP/1.1\r\nHost: ", url.HostHeader(),
-                      "\r\nUser-Agent: cairn\r\nAccept: application/json, "
-                      "application/jwk-set+json\r\nConnection: close\r\n",
-                      headers, "\r\n", request.form);
-}
-
-// An error never quotes the proxy's URL, which may have a password.
-absl::StatusOr<std::optional<CheckUrl>> ProxyFor(const ProxySettings& settings, const Url& target) {
-  if (!settings.AppliesTo(target.HostPort())) return std::nullopt;
-  const absl::StatusOr<CheckUrl> proxy =
-      ParseCheckUrl(absl::StrContains(settings.proxy, "://") ? settings.proxy : "http://" + settings.proxy);
-  if (proxy.ok() && !proxy->tls && !proxy->host.empty() && proxy->path.size() <= 1) return *proxy;
-  return absl::FailedPreconditionError(
-      "the member's HTTPS_PROXY must have the form http://[USER:PASSWORD@]HOST:PORT, with a percent-encoded "
-      "password");
-}
-
-absl::Status FetchError(const ClientConnection& connection, const ProxySettings& proxies) {
-  const ClientConnection::Failure& failure = connection.failure();
-  if (failure.step == ClientConnection::Step::kTls)
-    return absl::UnavailableError("TLS (check --ca-file): " + failure.cause);
-  if (!failure.is_at_proxy) return absl::UnavailableError(connection.Problem());
-  return absl::UnavailableError(absl::StrCat("the proxy ", proxies.Shown(), ": ", connection.Problem(),
-                                             ": check the member's HTTPS_PROXY and NO_PROXY"));
+  return headers + "Accept: application/json, application/jwk-set+json\r\n";
 }
 
 }  // namespace
 
 class KeyFetcher::Worker {
  public:
-  explicit Worker(const KeyFetcher& owner) : owner_(owner), thread_([this] { io_.run(); }) {}
-  ~Worker() {
-    io_.stop();
-    thread_.join();
-  }
+  explicit Worker(const KeyFetcher& owner) : owner_(owner) {}
 
   void Start(DocumentRequest request, absl::AnyInvocable<void(absl::StatusOr<Document>)> done) {
-    asio::co_spawn(io_, Get(std::move(request)),
-                   [this, done = std::move(done)](const std::exception_ptr& failed,
-                                                  absl::StatusOr<Document> body) mutable {
-                     if (failed != nullptr) body = absl::InternalError("the request could not be made");
-                     owner_.loop_.Post([done = std::move(done), body = std::move(body)]() mutable {
-                       done(std::move(body));
-                     });
-                   });
+    thread_.Run<Document>(
+        Get(std::move(request)), [this, done = std::move(done)](absl::StatusOr<Document> body) mutable {
+          owner_.loop_.Post(
+              [done = std::move(done), body = std::move(body)]() mutable { done(std::move(body)); });
+        });
   }
 
  private:
@@ -116,7 +78,8 @@ class KeyFetcher::Worker {
     absl::StatusOr<std::string> login = std::string();
     if (request.sends_token) login = AuthorizationLine(owner_.options_.token_file);
     if (!login.ok()) co_return login.status();
-    const absl::StatusOr<std::optional<CheckUrl>> proxy = ProxyFor(owner_.options_.proxies, *url);
+    const absl::StatusOr<std::optional<CheckUrl>> proxy =
+        ProxyOfMember(owner_.options_.proxies, {url->host, url->port, /*tls=*/true});
     if (!proxy.ok()) co_return proxy.status();
     asio::ssl::context context = ClientTls(/*verifies=*/true, request.ca_pem);
     SSL_CTX_set_min_proto_version(context.native_handle(), TLS1_2_VERSION);
@@ -132,19 +95,19 @@ class KeyFetcher::Worker {
                                             },
                                         .proxy = *proxy,
                                         .lookup_limit = kIssuerLookupLimit};
-    ClientConnection connection(io_.get_executor(), names_, kFetchLimit);
+    ClientConnection connection(thread_.executor(), thread_.names(), kFetchLimit);
     HttpAnswer answer;
     const bool is_open = co_await connection.Open(route);
-    if (is_open) answer = co_await connection.Ask(RequestText(request, *url, *login), kMaxDocumentBytes);
-    if (answer.status == 0) co_return FetchError(connection, owner_.options_.proxies);
+    if (is_open)
+      answer = co_await connection.Ask(RequestText(*url, HeadersFor(request, *login), request.form),
+                                       kMaxDocumentBytes);
+    if (answer.status == 0)
+      co_return absl::UnavailableError(ProblemOfMember(connection, owner_.options_.proxies, "--ca-file"));
     co_return Document{answer.status, std::move(answer.body)};
   }
 
   const KeyFetcher& owner_;
-  asio::io_context io_{1};
-  asio::executor_work_guard<asio::io_context::executor_type> work_ = asio::make_work_guard(io_);
-  NameLookups names_{io_, 8, NameLookups::AskEachServerBriefly};
-  std::thread thread_;
+  RequestThread thread_;
 };
 
 KeyFetcher::KeyFetcher(AsioLoop& loop, CheckAddress check_address, Options options)

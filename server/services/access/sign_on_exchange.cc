@@ -4,6 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "common/http/request_text.h"
 #include "nlohmann/json.hpp"
 #include "server/access/network.h"
 
@@ -13,15 +14,6 @@ namespace {
 constexpr size_t kMaxExchanges = 32;
 constexpr size_t kMaxExchangesOfNetwork = 8;
 constexpr size_t kMaxExchangeBytes = 16 << 10;
-
-std::string FormEncoded(const std::string& text) {
-  std::string encoded;
-  for (const char c : text) {
-    const bool is_plain = absl::ascii_isalnum(c) || c == '-' || c == '.' || c == '_' || c == '~';
-    encoded += is_plain ? std::string(1, c) : absl::StrFormat("%%%02X", static_cast<unsigned char>(c));
-  }
-  return encoded;
-}
 
 std::string GrantForm(const v1::ExchangeSignOnRequest& request) {
   if (request.code().empty())

@@ -1,4 +1,4 @@
-# Dynamic configuration: the catalog, validation and watches. The folders rollout/ and service/ build on them.
+# Dynamic configuration: the catalog, validation and watches. The folders metrics/, rollout/ and service/ build on them.
 add_subdirectory(schema)
 add_subdirectory(secrets)
 
@@ -12,5 +12,6 @@ cairn_library(cairn_config_catalog WARM
           rollout_selection.cc sweeper.cc system_reads.cc view.cc warnings.cc watch_steps.cc watches.cc
   LINK cairn_names cairn_net cairn_config_files cairn_config_secrets cairn_config_validation cairn_kernel)
 
+add_subdirectory(metrics)
 add_subdirectory(rollout)
 add_subdirectory(service)

@@ -46,6 +46,7 @@ struct ConfigHealth {
   std::map<uint64_t, KeyUse> key_uses;  // by id; also of keys that this member lacks
   uint32_t rejecting_clients = 0;       // as in DiagnoseResponse
   RolloutTroubles rollouts;
+  bool lacks_prometheus = false;  // Rollouts use metrics, and this member has no --prometheus-url.
 };
 
 // A client has read its whole configuration through Spring's API, and does not watch it.

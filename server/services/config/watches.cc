@@ -414,8 +414,9 @@ bool ConfigWatches::Report(const ClientReport& report) {
     watcher.state = state;
     watcher.reason_hash = reason_hash;
     const bool has_reason = request.rejected() || request.unhealthy() || needs_restart;
-    watcher.reason =
-        has_reason ? SealReason(secrets_, watcher.caller, watcher.SecretSources(), request.reason()) : "";
+    watcher.reason = has_reason ? request.reason() : "";
+    if (!request.reason_has_no_secret())
+      watcher.reason = SealReason(secrets_, watcher.caller, watcher.SecretSources(), watcher.reason);
     watcher.has_reported = true;
     if (!request.rejected()) watcher.applied = watcher.has;
     departed_.Remove(watcher.key);
@@ -476,13 +477,18 @@ bool ConfigWatches::HasClient(const std::string& name_space,
          });
 }
 
-void ConfigWatches::List(const std::string& name_space, uint32_t limit,
+void ConfigWatches::List(const cairn::v1::ListConfigClientsRequest& request, uint32_t limit,
                          cairn::v1::ListConfigClientsResponse* response) const {
+  const std::string& only = request.namespace_();
   for (const auto& [name, group] : groups_) {
-    if (!name_space.empty() && name != name_space) continue;
+    const bool is_asked = only.empty() || name == only;
+    if (!is_asked &&
+        !(request.only_needing_restart() && static_cast<const Namespace&>(*group).ancestry.contains(only)))
+      continue;
     for (const auto& [number, one] : group->watchers) {
-      if (static_cast<uint32_t>(response->clients_size()) >= limit) return response->set_more(true);
       const auto& watcher = static_cast<const Client&>(*one);
+      if (request.only_needing_restart() && !watcher.needs_restart) continue;
+      if (static_cast<uint32_t>(response->clients_size()) >= limit) return response->set_more(true);
       cairn::v1::ConfigClientInfo* client = response->add_clients();
       client->set_member_id(header_(catalog_.revision(), 0).member_id());
       client->set_namespace_(name);

@@ -75,7 +75,7 @@ class ConfigWatches final : public TableWatches {
   // True if a client of the namespace, or of a child, has an id that `matches`.
   bool HasClient(const std::string& name_space, absl::FunctionRef<bool(const std::string& id)> matches) const;
   // Appends those of a namespace (empty: of all), at most `limit` in all.
-  void List(const std::string& name_space, uint32_t limit,
+  void List(const cairn::v1::ListConfigClientsRequest& request, uint32_t limit,
             cairn::v1::ListConfigClientsResponse* response) const;
 
   // How the clients of this member fare with the `current` release, which this member may not have yet.

@@ -56,6 +56,9 @@ void EndRollout(cairn::v1::RolloutState state, const std::string& author, const 
   rollout->set_mod_revision(tables->revision());
   rollout->clear_paused_by();
   SumOf(rollout->id(), *tables).FillIn(rollout);
+  tables->VisitTotals([rollout](const ConfigTotals& totals) {
+    if (totals.member_id() == 0) *rollout->mutable_metrics() = totals.progress().metrics();
+  });
   tables->DeleteTotals();
   const std::optional<ConfigReleaseRecord> target = tables->Release(rollout->target());
   if (state == cairn::v1::ROLLOUT_STATE_COMPLETED) {
@@ -106,6 +109,7 @@ ClientError MoveRollout(const ConfigRolloutMove& move, ConfigTables* tables, Con
       EndRollout(cairn::v1::ROLLOUT_STATE_ABORTED, move.author(), move.reason(), tables, head);
       break;
   }
+  if (!RolloutRuns(*head) && !move.metrics().empty()) *rollout->mutable_metrics() = move.metrics();
   tables->PutHead(*head);
   return ClientError::kOk;
 }

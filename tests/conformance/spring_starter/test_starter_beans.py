@@ -95,7 +95,7 @@ def test_an_unrelated_release_recreates_no_bean(team, shop):
 
 def test_the_log_names_the_keys_that_need_a_restart(team, shop):
     with released(team, shop, {"threads": 8, "spring.datasource.hikari.auto-commit": "false"}) as outcome:
-        assert outcome == ("applied", {})
+        assert outcome == ("only a restart changes spring.datasource.hikari.auto-commit, threads", {})
         assert "only at the next start: [spring.datasource.hikari.auto-commit, threads]" in shop.log()
 
 

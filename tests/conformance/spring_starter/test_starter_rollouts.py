@@ -118,13 +118,17 @@ def test_a_rolling_deployment_aborts_nothing(cluster, team, shops):
     assert team.await_end() == "completed"
 
 
-@pytest.mark.parametrize("fault", [signal.SIGSTOP, signal.SIGKILL], ids=["frozen", "killed"])
-def test_a_lost_canary_aborts(team, shops, fault):
+@pytest.mark.parametrize(
+    ("fault", "cause"),
+    [(signal.SIGSTOP, "have been unhealthy or silent"), (signal.SIGKILL, "were lost")],
+    ids=["frozen", "killed"],
+)
+def test_a_lost_canary_aborts(team, shops, fault, cause):
     size = shops[1].ask()["size"]
     team.roll_out({"pool.size": 99}, bake_s=30, selector=CANARY, service="shop")
     team.await_applied(1)
     shops[0].process.send_signal(fault)
-    assert "1 of 1 clients were lost" in team.await_end()
+    assert f"1 of 1 clients {cause}" in team.await_end()
     if fault == signal.SIGSTOP:
         shops[0].process.send_signal(signal.SIGCONT)
     else:

@@ -63,10 +63,12 @@ def service(cluster, cli, request):
 
 
 @pytest.mark.parametrize("leader", [OLD, NEW])
-def test_a_plan_of_a_new_member_has_the_limits_of_level_12(cluster, service, leader):
+def test_a_plan_of_a_new_member_has_the_limits_of_level_12(cluster, service, leader, tmp_path):
     cluster.lead_from(leader)
+    (tmp_path / "metrics").write_text("errors: {query: up, max: 1}")
     for member in (OLD, NEW):
         assert "feature level 14" in service.roll_out(member, "--bake=1h", "--repair", code=1)
+        assert "feature level 14" in service.roll_out(member, "--bake=1h", f"--metrics={tmp_path}/metrics", code=1)
     service.roll_out(NEW, "--bake=1h")
     status = service.await_status(lambda status: status["applied"] == 2, "the reports")
     assert not {"names_canaries", "lost_limit_is_implied"} & set(status["guard"])

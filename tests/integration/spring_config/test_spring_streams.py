@@ -57,6 +57,30 @@ def test_a_rejection_blames_only_the_changed_source(one_member):
     assert (team.rollout().undecided, team.rollout().rejected) == (0, 0)
 
 
+def test_only_a_source_that_has_changed_since_the_start_needs_a_restart(one_member):
+    team = Team(one_member.root)
+    team.publish({"a": 1}, "all/base")
+    parents = {"parents": {"parents": [{"namespace": f"{team.tenant}/all/base"}]}}
+    one_member.root.Config.Publish(namespace=team.namespace, edit=parents)
+
+    def needing_restart(below):
+        request = {"namespace": f"{team.tenant}/{below}", "only_needing_restart": True}
+        return [(each.namespace, each.reason) for each in one_member.root.Config.ListConfigClients(**request).clients]
+
+    with stream(one_member, team, "id=web-1") as events:
+        started = events.next()["versions"]
+        team.publish({"a": 2}, "all/base")
+        verdict = {"id": "web-1", "versions": events.next()["versions"], "started": started}
+        assert events.report(**verdict, needsRestart=True, note="for a")[0] == 200
+        assert needing_restart("prod/shop") == needing_restart("all/base") == [(team.namespace, "for a")]
+        assert needing_restart("default/application") == []
+        assert events.report(**verdict, unhealthy=True, note="no database")[0] == 200
+        assert needing_restart("all/base") == []
+        assert [(each.unhealthy, each.reason) for each in team.clients("default/application")] == [
+            (True, "no database")
+        ]
+
+
 def test_an_unreadable_source_can_be_rejected(one_member):
     team = Team(one_member.root)
     Tenant(one_member, team.tenant).publish("prod/shop", {"a": ("yaml", "spring.config.activate.on-profile: a & (")})

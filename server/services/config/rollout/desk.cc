@@ -38,14 +38,12 @@ std::set<uint64_t> UnreachableGroups(const ConfigCatalog& catalog, const ConfigN
 
 }  // namespace
 
-RolloutDesk::RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, Clients clients,
-                         int64_t started_ms, HasOverdueInstances has_overdue, ProposeConfigCommand propose,
-                         TakeBack take_back)
+RolloutDesk::RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, Clients clients, Sources sources,
+                         ProposeConfigCommand propose, TakeBack take_back)
     : kernel_(kernel),
       catalog_(catalog),
       clients_(clients),
-      started_ms_(started_ms),
-      has_overdue_(std::move(has_overdue)),
+      sources_(std::move(sources)),
       propose_(std::move(propose)),
       take_back_(std::move(take_back)) {}
 
@@ -142,6 +140,10 @@ RolloutDesk::Led& RolloutDesk::Lead(const ConfigNamespace& rollout) {
   led.was_taken_over = led_term_ != led.term;
   led.before = led.noted = absl::Milliseconds(is_noted ? clock->second.elapsed_ms() : 0);
   led.is_judged = is_noted && clock->second.judged();
+  if (led.metrics.empty()) led.metrics = rollout.RolloutProgress().metrics();
+  for (v1::RolloutMetricState& metric : led.metrics) {
+    if (rollout.RolloutProgress().step() != step) metric.clear_beyond_ms();
+  }
   return led;
 }
 
@@ -181,6 +183,19 @@ bool RolloutDesk::GatherTotals(RolloutFacts& facts) {
   return reaches_members;
 }
 
+MetricFacts RolloutDesk::GatherMetrics(const ConfigNamespace& rollout, Led& led) const {
+  if (rollout.guard.metrics().empty()) return {};
+  const absl::Duration now = kernel_.loop().Now();
+  const int64_t start_ms = rollout.head.rollout().time_ms();
+  return {
+      .readings = sources_.metrics.Poll(rollout.guard, start_ms, led.pilot.awaits_metrics(), &led.answers),
+      .states = led.metrics,
+      .passed = std::min(now - std::exchange(led.judged_at, now).value_or(now), 2 * kLookInterval),
+      .age_s = static_cast<uint32_t>(std::max<int64_t>(sources_.wall_clock_ms() - start_ms, 0) / 1000),
+      .has_reached_clients =
+          rollout.RolloutProgress().was_applied() || rollout.RolloutTotals().selected() > 0};
+}
+
 bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
   const absl::Duration now = kernel_.loop().Now();
   // The time for `min_applied_percent` begins when the canaries are named.
@@ -195,7 +210,8 @@ bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
   facts.has_fresh_counts = facts.has_fresh_counts && reaches_members;
   facts.may_lack_clients = now - led.missed_member_at < config_limits::kTakenForLost;
   facts.unreachable_groups = UnreachableGroups(catalog_, rollout);
-  facts.has_overdue_instances = has_overdue_ && has_overdue_(rollout.guard);
+  facts.has_overdue_instances = sources_.has_overdue && sources_.has_overdue(rollout.guard);
+  facts.metrics = GatherMetrics(rollout, led);
   // `min_applied_percent` is judged once in a step. It waits for clients that have just left, which may come
   // back.
   const bool is_leaving =
@@ -207,6 +223,7 @@ bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
     facts.step_over = led.step;
   RolloutVerdict verdict = JudgeRollout(facts);
   led.timers = std::move(verdict.timers);
+  led.metrics = verdict.metrics.states;
   if (verdict.kind != RolloutVerdict::kAborts && rollout.guard.min_applied_percent() > 0) {
     led.is_judged = led.is_judged || facts.step_over.has_value();
     NoteClock(rollout, age, led);
@@ -216,6 +233,7 @@ bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
                 HasLevel(storage::Level::kCanaries) ? DeadlineOf(rollout) : absl::ZeroDuration(),
                 awaits_guard && !led.is_judged});
   if (decision.move.has_value()) {
+    *decision.move->mutable_metrics() = led.metrics;
     MoveIfLeading(rollout, *std::move(decision.move));
     return !led.owes_totals;
   }

@@ -17,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "server/services/config/metrics/queries.h"
 #include "server/services/config/rollout/fetchers.h"
 #include "server/services/config/rollout/pilot.h"
 #include "server/services/config/rollout/places.h"
@@ -35,9 +36,14 @@ class RolloutDesk {
     RolloutFetchers& fetchers;
   };
 
-  // `started_ms` tells this process from earlier ones of the member.
-  RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, Clients clients, int64_t started_ms,
-              HasOverdueInstances has_overdue, ProposeConfigCommand propose, TakeBack take_back);
+  struct Sources {
+    std::function<int64_t()> wall_clock_ms;
+    HasOverdueInstances has_overdue;  // may be empty
+    MetricQueries& metrics;
+  };
+
+  RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, Clients clients, Sources sources,
+              ProposeConfigCommand propose, TakeBack take_back);
 
   // It proposes nothing while the catalog is incomplete, or the member stops.
   void SetPaused(bool paused) { paused_ = paused; }
@@ -60,6 +66,9 @@ class RolloutDesk {
     absl::Duration missed_member_at = -absl::InfiniteDuration();
     RolloutTimers timers = {};
     RolloutPilot pilot = {};
+    MetricQueries::Subscription answers = {};
+    MetricStates metrics = {};
+    std::optional<absl::Duration> judged_at = {};
   };
 
   void Look();
@@ -74,6 +83,7 @@ class RolloutDesk {
   Led& Lead(const ConfigNamespace& rollout);
   // Returns whether the leader reaches all members whose totals say something.
   bool GatherTotals(RolloutFacts& facts);
+  MetricFacts GatherMetrics(const ConfigNamespace& rollout, Led& led) const;
   // Returns whether it has proposed something.
   bool Judge(const ConfigNamespace& rollout, Led& led);
   void NoteClock(const ConfigNamespace& rollout, absl::Duration age, Led& led) const;
@@ -82,8 +92,9 @@ class RolloutDesk {
   MemberKernel& kernel_;
   const ConfigCatalog& catalog_;
   const Clients clients_;
-  const int64_t started_ms_;
-  const HasOverdueInstances has_overdue_;
+  const Sources sources_;
+  const int64_t started_ms_ =
+      sources_.wall_clock_ms();  // It tells this process from the member's earlier ones.
   const ProposeConfigCommand propose_;
   const TakeBack take_back_;
   bool paused_ = true;

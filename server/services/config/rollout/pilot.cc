@@ -121,6 +121,8 @@ bool IsWorthANote(const ConfigRolloutProgress& noted, ConfigRolloutProgress next
   const uint64_t interval_ms = std::clamp<uint64_t>(uint64_t{bake_s} * 10, 2'000, 30'000);
   if (next.baked_ms() < noted.baked_ms() || next.baked_ms() >= noted.baked_ms() + interval_ms) return true;
   if (next.waited_ms() + next.excused_ms() >= noted.waited_ms() + noted.excused_ms() + 30'000) return true;
+  if (AreMetricsWorthANote(noted.metrics(), next.metrics())) return true;
+  *next.mutable_metrics() = noted.metrics();
   next.set_baked_ms(noted.baked_ms());
   next.set_waited_ms(noted.waited_ms());
   next.set_excused_ms(noted.excused_ms());
@@ -162,6 +164,7 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   const ConfigRolloutProgress& noted = name_space.RolloutProgress();
   ConfigRolloutProgress progress = noted;
   progress.mutable_namespaces()->Assign(verdict.memory.begin(), verdict.memory.end());
+  *progress.mutable_metrics() = verdict.metrics.states;
   DecideDepartures(name_space, &progress);
   for (const auto& [member, totals] : name_space.totals) {
     AddHashes(totals.unhealthy_by(), *progress.mutable_was_unhealthy());
@@ -236,6 +239,7 @@ void RolloutPilot::RestartClock(absl::Duration baked) {
   baked_ = baked;
   was_baking_ = false;
   unbaked_at_ = watched_;
+  baked_since_ = *last_look_;
   settled_at_ = watched_ + kTimeToSettle;
 }
 
@@ -277,18 +281,25 @@ RolloutPilot::Move RolloutPilot::Bake(const ConfigNamespace& name_space, const C
   // In the first seconds, the members may simply not have counted their clients yet.
   if (wait == v1::ROLLOUT_WAIT_NO_CLIENT && name_space.guard.names_canaries() && watched_ < settled_at_)
     wait = v1::ROLLOUT_WAIT_MEMBER;
+  const MetricVerdict& metrics = verdict.metrics;
+  const bool metrics_hold = metrics.kind != MetricVerdict::kAllows;
+  if (metrics.kind == MetricVerdict::kRestartsClock) baked_ = absl::ZeroDuration();
+  if (metrics_hold && wait == v1::ROLLOUT_WAIT_UNSPECIFIED) wait = v1::ROLLOUT_WAIT_METRIC;
   const bool bakes = wait == v1::ROLLOUT_WAIT_UNSPECIFIED;
   const absl::Duration bake = absl::Seconds(name_space.bake_s);
   if (std::exchange(was_baking_, bakes) && bakes) baked_ = std::min(baked_ + passed_, bake);
   const bool is_baked = bakes && baked_ >= bake && verdict.kind <= RolloutVerdict::kAwaitsDeparture;
   if (bakes && baked_ >= bake && !is_baked) wait = v1::ROLLOUT_WAIT_EVIDENCE;
   const bool is_concerned = wait == v1::ROLLOUT_WAIT_EVIDENCE || verdict.kind == RolloutVerdict::kHasTrouble;
-  progress->set_concern(is_concerned ? verdict.why : "");
+  progress->set_concern(is_concerned ? verdict.why : metrics.why);
   progress->set_concerned_group(is_concerned ? verdict.group : 0);
   if (!is_baked) {
     unbaked_at_ = watched_;
+    baked_since_ = conditions.now;
     progress->clear_question();
   }
+  awaits_metrics_ = is_baked && metrics.asked_at <= baked_since_;
+  if (awaits_metrics_) wait = v1::ROLLOUT_WAIT_METRIC;
   if (is_baked && !MembersHaveAnswered(name_space, progress)) wait = v1::ROLLOUT_WAIT_MEMBER;
   if (is_baked && conditions.awaits_guard) wait = v1::ROLLOUT_WAIT_GUARD;
   if (is_baked && (name_space.guard.lost_limit_is_implied() ? verdict.kind == RolloutVerdict::kAwaitsDeparture
@@ -298,7 +309,7 @@ RolloutPilot::Move RolloutPilot::Bake(const ConfigNamespace& name_space, const C
   progress->set_wait(wait);
 
   // A step whose canaries are missing, or have left, must not be skipped.
-  const bool skips = wait == v1::ROLLOUT_WAIT_NO_CLIENT && watched_ >= settled_at_ &&
+  const bool skips = wait == v1::ROLLOUT_WAIT_NO_CLIENT && watched_ >= settled_at_ && !metrics_hold &&
                      !progress->had_clients() && rollout.step() + 1 < rollout.steps() &&
                      !name_space.Fetchers().HasCanaries() &&
                      AnyMember(name_space, [](const auto& totals) { return totals.has_candidates(); });
@@ -322,14 +333,19 @@ RolloutPilot::Move RolloutPilot::WatchDeadline(const ConfigNamespace& name_space
   progress->set_waited_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(waited_)));
   progress->set_excused_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(excused_)));
   if (!progress->nears_deadline() || waited_ < conditions.deadline) return std::nullopt;
-  const bool has_cause = verdict.kind != RolloutVerdict::kReady;
-  const std::string cause = has_cause                ? verdict.why
-                            : name_space.bake_s == 0 ? "nobody promoted it"
-                            : progress->wait() == v1::ROLLOUT_WAIT_MEMBER
-                                ? "a member did not count its clients"
-                            : progress->wait() == v1::ROLLOUT_WAIT_NOT_APPLIED
-                                ? "clients did not apply the release"
-                                : "its bake was delayed, so give it a longer deadline";
+  // A metric that stops the clock keeps the step from ending, whatever the clients do.
+  const bool is_of_metric =
+      verdict.metrics.kind != MetricVerdict::kAllows && verdict.kind != RolloutVerdict::kHasTrouble;
+  const bool has_cause = verdict.kind != RolloutVerdict::kReady && !is_of_metric;
+  const std::string cause =
+      is_of_metric                                       ? verdict.metrics.why
+      : has_cause                                        ? verdict.why
+      : name_space.bake_s == 0                           ? "nobody promoted it"
+      : progress->wait() == v1::ROLLOUT_WAIT_MEMBER      ? "a member did not count its clients"
+      : progress->wait() == v1::ROLLOUT_WAIT_NOT_APPLIED ? "clients did not apply the release"
+      : name_space.guard.metrics().empty()
+          ? "its bake was delayed, so give it a longer deadline"
+          : "its bake was delayed or began again, so see its metrics in cairn config rollout status";
   const std::string why = absl::StrCat("step ", name_space.head.rollout().step() + 1, " did not end within ",
                                        absl::FormatDuration(conditions.deadline), ": ", cause);
   if (name_space.repair)

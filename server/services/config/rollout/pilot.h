@@ -48,6 +48,8 @@ class RolloutPilot {
 
   // Call it about once a second.
   Decision Look(const ConfigNamespace& name_space, const Conditions& conditions);
+  // True if the step's time is over, and a metric has not been asked since.
+  bool awaits_metrics() const { return awaits_metrics_; }
 
  private:
   using Progress = internal::ConfigRolloutProgress;
@@ -75,7 +77,8 @@ class RolloutPilot {
   absl::Duration baked_, waited_, excused_;
   absl::Duration unbaked_at_;  // the last look at which the step's time was not over
   absl::Duration settled_at_;  // Until then, clients may be on their way from one member to another.
-  bool was_baking_ = false;
+  bool was_baking_ = false, awaits_metrics_ = false;
+  absl::Duration baked_since_;  // as `unbaked_at_`, but on the scale of Conditions::now
 };
 
 }  // namespace cairn::server

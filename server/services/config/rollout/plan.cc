@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/names/names.h"
 #include "server/services/config/limits.h"
+#include "server/services/config/metrics/terms.h"
 #include "server/services/config/rollout_selection.h"
 
 namespace cairn::server {
@@ -87,6 +88,7 @@ absl::Status CompletePlan(v1::RolloutPlan* plan) {
     plan->mutable_guard()->set_weighs_evidence(true);
   }
   absl::Status status = CheckLimitsOnFaults(plan->guard());
+  status.Update(CompleteMetrics(plan));
   status.Update(RolloutSelection::Of(*plan).status());
   return status;
 }

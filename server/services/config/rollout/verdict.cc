@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -278,9 +279,7 @@ class CanaryJudge {
   RolloutTimers timers_;
 };
 
-}  // namespace
-
-RolloutVerdict JudgeRollout(const RolloutFacts& facts) {
+RolloutVerdict JudgeClients(const RolloutFacts& facts) {
   storage::RolloutSum sum;
   for (const internal::ConfigTotals* totals : facts.totals) sum.Add(*totals);
   if (std::string broken = JudgeLimits(facts, sum); !broken.empty())
@@ -288,6 +287,20 @@ RolloutVerdict JudgeRollout(const RolloutFacts& facts) {
   if (facts.rollout.guard.names_canaries()) return CanaryJudge(facts, sum).Judge();
   return facts.rollout.guard.unhealthy_limit_is_implied() ? JudgeLastingFailures(facts, sum)
                                                           : RolloutVerdict();
+}
+
+}  // namespace
+
+RolloutVerdict JudgeRollout(const RolloutFacts& facts) {
+  const ConfigNamespace& rollout = facts.rollout;
+  const internal::ConfigRolloutRecord& record = rollout.head.rollout();
+  RolloutVerdict verdict = JudgeClients(facts);
+  verdict.metrics =
+      JudgeMetrics({rollout.guard, record.target(), record.step(), rollout.repair}, facts.metrics, facts.now);
+  if (verdict.metrics.kind == MetricVerdict::kAborts && verdict.kind < RolloutVerdict::kCompletes)
+    std::tie(verdict.kind, verdict.why, verdict.group) =
+        std::tuple(RolloutVerdict::kAborts, verdict.metrics.why, 0);
+  return verdict;
 }
 
 }  // namespace cairn::server

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "server/services/config/catalog.h"
+#include "server/services/config/metrics/rules.h"
 
 namespace cairn::server {
 
@@ -34,6 +35,7 @@ struct RolloutFacts {
   bool hears_all_members = false;  // So have the members without clients.
   bool may_lack_clients = false;   // A member was away just now, so its clients may not be counted anywhere.
   bool has_overdue_instances = false;  // The registry delays expiries in the guard's service.
+  MetricFacts metrics = {};
 };
 
 struct RolloutVerdict {
@@ -53,6 +55,7 @@ struct RolloutVerdict {
   std::vector<internal::ConfigRunMemory> memory = {};
   std::optional<internal::ConfigCanaries> canaries = {};  // to be put into the log
   RolloutTimers timers = {};
+  MetricVerdict metrics = {};  // It steers the clock. Its abort is in `kind` too.
 };
 
 RolloutVerdict JudgeRollout(const RolloutFacts& facts);

@@ -102,12 +102,20 @@ v1::ListConfigClientsResponse JoinClients(MemberAnswers answers, const v1::ListC
       answers, &v1::ListConfigClientsResponse::mutable_clients,
       request.worst_first() ? std::numeric_limits<int>::max() : limit,
       [](const v1::ConfigClientInfo& client) { return std::tie(client.namespace_(), client.client_id()); },
-      [&visible](const v1::ConfigClientInfo& client) { return visible.Config(client.namespace_()); },
+      [&](const v1::ConfigClientInfo& client) {
+        // An older member ignores the filter.
+        return visible.Config(client.namespace_()) &&
+               (client.needs_restart() || !request.only_needing_restart());
+      },
       &response);
+  // The members' totals would include the clients of hidden children.
+  const auto listed = static_cast<uint32_t>(response.clients_size());
   if (request.worst_first()) {
     KeepWorstClients(request, &response);
-    response.set_total(SumOfRows<v1::ListConfigClientsResponse>(answers, ClientsOfMember));
-  } else {
+    response.set_total(request.only_needing_restart() && !visible.everything()
+                           ? listed
+                           : SumOfRows<v1::ListConfigClientsResponse>(answers, ClientsOfMember));
+  } else if (!request.only_needing_restart()) {
     AddFetches(answers, visible, limit, &response);
   }
   return response;
@@ -192,11 +200,11 @@ std::string ConfigClients::AnswerClients(std::string_view question) const {
   v1::ListConfigClientsResponse response;
   if (!request.ParseFromArray(question.data(), static_cast<int>(question.size()))) return "";
   if (request.worst_first()) {
-    watches_.List(request.namespace_(), std::numeric_limits<uint32_t>::max(), &response);
+    watches_.List(request, std::numeric_limits<uint32_t>::max(), &response);
     response.set_total(static_cast<uint32_t>(response.clients_size()));
     KeepWorstClients(request, &response);
   } else {
-    watches_.List(request.namespace_(), request.limit(), &response);
+    watches_.List(request, request.limit(), &response);
     fetches_.List(request.namespace_(), request.limit(), store_.kernel().loop().Now(), &response);
   }
   return response.SerializeAsString();

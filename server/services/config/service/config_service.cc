@@ -1,5 +1,6 @@
 #include "server/services/config/service/config_service.h"
 
+#include <algorithm>
 #include <set>
 
 #include "server/services/config/key_uses.h"
@@ -16,8 +17,9 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, const
           [this](storage::Revision revision, uint64_t age_ms) { return store_.Header(revision, age_ms); },
           runs_, std::bind_front(&CanaryPlaces::Claims, &places_), options.wall_clock_ms),
       clients_(store_, rights_, secrets_, watches_, fetchers_.recent(), queries),
-      rollouts_(store_, rights_, secrets_, {watches_, runs_, fetchers_}, queries, options.wall_clock_ms(),
-                options.has_overdue_instances),
+      metric_queries_(kernel.loop(), options.ask_metric),
+      rollouts_(store_, rights_, secrets_, {watches_, runs_, fetchers_}, queries,
+                {options.wall_clock_ms, options.has_overdue_instances, metric_queries_}),
       removals_(store_, rights_, options.on_deleted) {
   store_.feed().Start();
 }
@@ -92,6 +94,7 @@ void ConfigService::FailAll(const absl::Status& why) {
   watches_.EndAll(why);
   store_.records().FailAll(why);
   publisher_.FailWaiting(why);
+  metric_queries_.FailTrials(why);
   checks_.FailAll(why);
   store_.fresh_reads().FailAll(why);
 }
@@ -123,6 +126,11 @@ ConfigHealth ConfigService::health() const {
   health.key_uses = CountKeyUses(store_.catalog());
   health.rejecting_clients = watches_.CountAllClients().rejecting;
   health.rollouts = rollouts_.Troubles();
+  health.lacks_prometheus =
+      !metric_queries_.has_source() &&
+      std::ranges::any_of(store_.catalog().namespaces(), [](const auto& entry) {
+        return !entry.second.guard.metrics().empty() || !entry.second.head.rollout().metrics().empty();
+      });
   return health;
 }
 

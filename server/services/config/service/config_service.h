@@ -30,6 +30,7 @@ struct ConfigOptions {
   FindInstanceHealth find_instance;
   VisitInstances visit_instances;             // may be empty
   HasOverdueInstances has_overdue_instances;  // may be empty
+  AskMetric ask_metric;                       // empty: the member has no Prometheus
 };
 
 class ConfigService final : public Config, private TableFeed::Owner {
@@ -173,10 +174,11 @@ class ConfigService final : public Config, private TableFeed::Owner {
   CanaryPlaces places_{store_.kernel(), std::bind_front(&ConfigStore::ProposeUnwaited, &store_)};
   ConfigWatches watches_;
   ConfigClients clients_;
+  MetricQueries metric_queries_;
   Rollouts rollouts_;
   ConfigRemovals removals_;
   Drafts drafts_{store_, rights_, secrets_, marks_, checks_};
-  Publisher publisher_{store_, rights_, secrets_, marks_, checks_, drafts_, rollouts_};
+  Publisher publisher_{store_, rights_, secrets_, marks_, checks_, drafts_, rollouts_, metric_queries_};
   ConfigReads reads_{store_, rights_, secrets_, views_, watches_, clients_, rollouts_};
   ConfigFiles files_{store_, rights_, marks_, checks_, reads_, drafts_};
 };

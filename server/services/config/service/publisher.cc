@@ -5,6 +5,7 @@
 #include "common/names/names.h"
 #include "common/refused_part.h"
 #include "server/services/config/limits.h"
+#include "server/services/config/metrics/terms.h"
 #include "server/services/config/names.h"
 #include "server/services/config/rollout/plan.h"
 #include "server/services/config/service/shown.h"
@@ -46,7 +47,7 @@ struct Publisher::Call : PublicationWish {
   const Lifetime::Token alive;  // of `publisher`
   Done<v1::PublishResponse> done;
   v1::RolloutPlan rollout;
-  std::string rollout_warning;
+  std::vector<std::string> rollout_warnings;
   SecretMode secret_mode = SecretMode::kValues;  // for the difference of a dry run
   bool holds_queue = false;
   absl::Duration retries_until = absl::InfiniteDuration();
@@ -134,9 +135,27 @@ void Publisher::Authorize(const CallPtr& call) {
 void Publisher::CheckRolloutPlan(const CallPtr& call) {
   rollouts_.CheckPlanInCluster(
       call->caller, call->name, call->rollout,
-      [call, next = Then(call, &Publisher::Enqueue)](const absl::StatusOr<std::string>& warning) mutable {
-        call->rollout_warning = warning.value_or("");
+      [call, next = Then(call, &Publisher::TryMetrics)](const absl::StatusOr<std::string>& warning) mutable {
+        if (warning.ok() && !warning->empty()) call->rollout_warnings.push_back(*warning);
         next(warning.status());
+      });
+}
+
+void Publisher::TryMetrics(const CallPtr& call) {
+  if (call->rollout.guard().metrics().empty()) return Enqueue(call);
+  // A query can read any number of Prometheus, so a drafter's dry run must not run it.
+  if (!store_.kernel().Allows(call->caller, storage::Need::Config(internal::CONFIG_ROLLOUT, call->name))) {
+    call->rollout_warnings.emplace_back(
+        "the metrics were not tried, because that needs the right config rollout");
+    return Enqueue(call);
+  }
+  metrics_.Try(
+      call->rollout.guard(), [call, next = Then(call, &Publisher::Enqueue)](const auto& values) mutable {
+        if (!values.ok()) return next(values.status());
+        const absl::StatusOr<std::vector<std::string>> warnings = JudgeFirstValues(call->rollout, *values);
+        if (warnings.ok())
+          call->rollout_warnings.insert(call->rollout_warnings.end(), warnings->begin(), warnings->end());
+        next(warnings.status());
       });
 }
 
@@ -245,7 +264,8 @@ v1::PublishResponse Publisher::ResponseFor(const Call& call, const internal::Con
   *response.mutable_release() = ShownRelease(store_.releases(), call.name, result.head(), result.release());
   response.set_unchanged(result.unchanged());
   response.mutable_warnings()->Assign(call.warnings.begin(), call.warnings.end());
-  if (!call.rollout_warning.empty() && !result.unchanged()) response.add_warnings(call.rollout_warning);
+  if (!result.unchanged())
+    response.mutable_warnings()->Add(call.rollout_warnings.begin(), call.rollout_warnings.end());
   response.mutable_older_secrets()->Assign(call.older_secrets.begin(), call.older_secrets.end());
   return response;
 }

@@ -16,14 +16,15 @@ namespace cairn::server {
 class Publisher : public ServicePart {
  public:
   Publisher(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, const SecretMarks& marks,
-            CheckQueue& checks, Drafts& drafts, Rollouts& rollouts)
+            CheckQueue& checks, Drafts& drafts, Rollouts& rollouts, MetricQueries& metrics)
       : store_(store),
         rights_(rights),
         secrets_(secrets),
         marks_(marks),
         checks_(checks),
         drafts_(drafts),
-        rollouts_(rollouts) {}
+        rollouts_(rollouts),
+        metrics_(metrics) {}
 
   void Publish(const Caller& caller, v1::PublishRequest request, Done<v1::PublishResponse> done);
   void Rollback(const Caller& caller, const v1::RollbackRequest& request, Done<v1::PublishResponse> done);
@@ -44,6 +45,7 @@ class Publisher : public ServicePart {
   // The stages, in their order.
   void Authorize(const CallPtr& call);
   void CheckRolloutPlan(const CallPtr& call);
+  void TryMetrics(const CallPtr& call);
   void Enqueue(const CallPtr& call);
   void Plan(const CallPtr& call);
   void CatchUp(const CallPtr& call);
@@ -58,6 +60,7 @@ class Publisher : public ServicePart {
   CheckQueue& checks_;
   Drafts& drafts_;
   Rollouts& rollouts_;
+  MetricQueries& metrics_;
   PublicationQueue queue_{store_.kernel().loop()};
   uint64_t published_ = 0;
   uint64_t refused_ = 0;

@@ -100,14 +100,13 @@ absl::Status CheckMove(const ConfigNamespace& name_space, internal::ConfigRollou
 }  // namespace
 
 Rollouts::Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets,
-                   RolloutDesk::Clients clients, MemberQueries& queries, int64_t started_ms,
-                   HasOverdueInstances has_overdue)
+                   RolloutDesk::Clients clients, MemberQueries& queries, RolloutDesk::Sources sources)
     : store_(store),
       rights_(rights),
       secrets_(secrets),
       clients_(clients),
       queries_(queries),
-      desk_(store.kernel(), store.catalog(), clients, started_ms, std::move(has_overdue),
+      desk_(store.kernel(), store.catalog(), clients, std::move(sources),
             std::bind_front(&ConfigStore::ProposeUnwaited, &store),
             [this](raft::NodeId member, const ClientReport& applied) {
               queries_.Ask(
@@ -200,9 +199,10 @@ void Rollouts::CheckPlanInCluster(const Caller& caller, const std::string& name,
                                         "cairn upgrade finish"));
     }
     if (store_.kernel().store().level() < storage::Level::kCanaries &&
-        (asked.plan().has_deadline_s() || asked.plan().requires_restart()))
+        (asked.plan().has_deadline_s() || asked.plan().requires_restart() ||
+         !asked.plan().guard().metrics().empty()))
       return done(
-          RefuseBelowLevel("a rollout's deadline, and its demand for a restart, need feature level 14"));
+          RefuseBelowLevel("a rollout's deadline, metrics and demand for a restart need feature level 14"));
     CheckClients(asked, std::move(done));
   });
 }

@@ -22,7 +22,7 @@ struct MoveTerms {
 class Rollouts : public ServicePart {
  public:
   Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, RolloutDesk::Clients clients,
-           MemberQueries& queries, int64_t started_ms, HasOverdueInstances has_overdue);
+           MemberQueries& queries, RolloutDesk::Sources sources);
 
   void Stop() {
     queries_.SetHandler(QueryKind::kConfigHasInstance, nullptr);

@@ -46,6 +46,10 @@ void ShowGuard(const ConfigNamespace& rollout, v1::Rollout* shown) {
     shown->set_deadline_in_s(
         static_cast<uint32_t>(absl::ToInt64Seconds(std::max(left, absl::ZeroDuration()))));
   }
+  *shown->mutable_metrics() = progress.metrics();
+  for (v1::RolloutMetricState& metric : *shown->mutable_metrics()) {
+    if (progress.step() != shown->step()) metric.clear_beyond_ms();
+  }
   std::set<std::pair<std::string, std::string>> canaries;
   for (const auto& [member, totals] : rollout.totals) {
     for (const v1::RolloutCanary& one : totals.canaries()) {
@@ -119,6 +123,7 @@ v1::Rollout ShownRollout(const ConfigCatalog& catalog, const std::string& name, 
   *shown.mutable_lost_clients() = record.lost_clients();
   shown.set_unhealthy(record.unhealthy());
   *shown.mutable_unhealthy_instances() = record.unhealthy_instances();
+  *shown.mutable_metrics() = record.metrics();
   *shown.mutable_skipped_steps() = record.skipped_steps();
   const ConfigNamespace* name_space = catalog.Find(name);
   if (record.state() == v1::ROLLOUT_STATE_RUNNING) {

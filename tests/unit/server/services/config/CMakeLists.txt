@@ -12,12 +12,14 @@ cairn_test(config_service_test
     config_service_test.cc
     config_watches_test.cc
     dry_run_test.cc
+    prometheus_answer_test.cc
     rollout_canaries_test.cc
     rollout_clock_test.cc
     rollout_fetchers_test.cc
     rollout_guards_test.cc
+    rollout_metrics_test.cc
     rollout_reports_test.cc
     rollouts_test.cc
     secrets_test.cc
-  LINK mvcc_store_disk cairn_config cairn_watch cairn_mvcc cairn_storage
+  LINK mvcc_store_disk cairn_config cairn_prometheus_client cairn_watch cairn_mvcc cairn_storage
   LABELS unit sanitized)

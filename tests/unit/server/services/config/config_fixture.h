@@ -127,6 +127,7 @@ class ConfigServiceTest : public testing::Test {
     options.visit_instances = [this](const cairn::v1::RolloutGuard&, const InstanceVisitor& visit) {
       for (const auto& [id, health] : instances_) visit(id, id.substr(0, id.find(':')), health);
     };
+    options.ask_metric = ask_metric_;
     options.on_deleted = [this](const ConfigDeleted& deleted) {
       deleted_by_.push_back(absl::StrCat(deleted.author, " ", deleted.name_space, "@", deleted.release));
     };
@@ -269,6 +270,7 @@ class ConfigServiceTest : public testing::Test {
 
   LocalKernel kernel_;
   NoQueries queries_;
+  AskMetric ask_metric_;
   SecretKeysInUse secret_keys_;
   int64_t wall_clock_ms_ = 1'700'000'000'000;
   std::map<std::string, InstanceHealth> instances_;  // by id

@@ -103,6 +103,23 @@ export interface Guard {
   namesCanaries?: boolean;
   lostLimitIsImplied?: boolean;
   unhealthyLimitIsImplied?: boolean;
+  metrics?: Metric[];
+}
+
+export interface Metric {
+  name: string;
+  query: string;
+  max?: number;
+  min?: number;
+  forS: number;
+}
+
+export interface MetricState {
+  value?: number;
+  problem: string;
+  before?: number;
+  beyondMs: string;
+  points: { atS: number; step: number; value?: number }[];
 }
 
 export interface Rollout {
@@ -140,6 +157,7 @@ export interface Rollout {
   concernedChild?: string;
   canaries?: { namespace: string; id: string }[];
   deadlineInS?: number;
+  metrics?: MetricState[];
   fetchers?: { behind: number; judged: number; unseen: number; addresses: string[] };
 }
 

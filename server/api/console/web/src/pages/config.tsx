@@ -10,6 +10,7 @@ import { Action } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
 import { type Column, OffsetPager, PAGE_ROWS, Pager, Table } from "../ui/table";
+import { RestartWarning } from "./config_client_list";
 import { Clients, clientsVerdict, Rejections, RevealReasons } from "./config_clients";
 import { ExportAction, ImportAction } from "./config_files";
 import { configCrumbs, DRAFT, endRollout, MASK, SetItemAction, valueLine } from "./config_parts";
@@ -276,6 +277,7 @@ export function ConfigPage({ params }: { params: Params }) {
         {({ drafts, summary }) => (
           <div class="split">
             <section class="sec">
+              {Boolean(summary.clients?.needingRestart) && <RestartWarning namespace={namespace} />}
               {summary.clients && <Rejections namespace={namespace} clients={summary.clients} />}
               <RevealReasons reasons={summary.clients?.rejections.map((each) => each.reason) ?? []} />
               <div class="filter">

@@ -4,15 +4,16 @@ import { useQuery } from "../api/query";
 import type { Unanswered } from "../api/registry";
 import { memberName } from "../api/session";
 import { cairn } from "../command";
-import { count } from "../format";
-import { type Params, parseCursor, route } from "../route";
-import { Head, Loaded, MissingMembers, Section, State, type Tone } from "../ui/parts";
+import { count, plural } from "../format";
+import { href, type Params, parseCursor, route } from "../route";
+import { Head, Loaded, MissingMembers, Section, State, type Tone, Warning } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
 import { RevealReasons, reasonText } from "./config_clients";
 import { configCrumbs } from "./config_parts";
 
 interface Client {
   memberId: string;
+  namespace: string;
   clientId: string;
   clientName: string;
   peerAddress: string;
@@ -67,6 +68,7 @@ export function ClientList({
 }: {
   namespace: string;
   revealReasons: boolean;
+  onlyNeedingRestart?: true;
   offersReveal?: boolean;
 }) {
   const after = route.value.params.afterSecond;
@@ -79,7 +81,10 @@ export function ClientList({
     }),
   );
   return (
-    <Section title="Clients" aside={query.data && <span class="two">{count(query.data.total)} watching</span>}>
+    <Section
+      title={request.onlyNeedingRestart ? "Clients that need a restart" : "Clients"}
+      aside={query.data && <span class="two">{count(query.data.total)} watching</span>}
+    >
       <Loaded query={query}>
         {({ clients, more, unanswered }) => (
           <>
@@ -89,7 +94,9 @@ export function ClientList({
               rows={clients.map((client, at) => ({ ...client, at }))}
               columns={COLUMNS}
               id={(client) => String(client.at)}
-              empty="No client watches this configuration."
+              empty={
+                request.onlyNeedingRestart ? "No client needs a restart." : "No client watches this configuration."
+              }
             />
             <Pager param="afterSecond" next={more ? clients.slice(-1).map(cursorOf)[0] : undefined} />
           </>
@@ -99,11 +106,33 @@ export function ClientList({
   );
 }
 
-export function ClientsPage({ params: { namespace = "", reasons } }: { params: Params }) {
+/** Names the first clients that still run on earlier values, also those of children. */
+export function RestartWarning({ namespace }: { namespace: string }) {
+  const request = { namespace, onlyNeedingRestart: true, worstFirst: true, limit: 3 };
+  const { data } = useQuery([request], () => config<{ clients: Client[]; total: number }>("clients", request));
+  if (!data?.clients.length) return null;
+  return (
+    <Warning>
+      {plural(data.total, "client needs", "clients need")} a restart:{" "}
+      {data.clients.map((each) => each.clientId).join(", ")}
+      {data.total > data.clients.length && " and others"}.{" "}
+      <a href={href("clients", { namespace, only: "restart" })}>Show why</a>
+    </Warning>
+  );
+}
+
+export function ClientsPage({ params: { namespace = "", reasons, only } }: { params: Params }) {
+  const onlyNeedingRestart = only === "restart" || undefined;
+  const command = cairn("config clients", [namespace], { "needing-restart": onlyNeedingRestart });
   return (
     <>
-      <Head title={namespace} mono crumbs={configCrumbs(namespace)} command={cairn("config clients", [namespace])} />
-      <ClientList namespace={namespace} revealReasons={reasons === "shown"} offersReveal />
+      <Head title={namespace} mono crumbs={configCrumbs(namespace)} command={command} />
+      <ClientList
+        namespace={namespace}
+        revealReasons={reasons === "shown"}
+        onlyNeedingRestart={onlyNeedingRestart}
+        offersReveal
+      />
     </>
   );
 }

@@ -10,6 +10,7 @@ export function clientsVerdict(clients: ClientCounts | undefined): [Tone, string
   if (!clients) return undefined;
   if (clients.rejected) return ["critical", `rejected by ${count(clients.rejecting || clients.leftAfterRejecting)}`];
   if (clients.lagging) return ["warning", `${count(clients.lagging)} lagging`];
+  if (clients.needingRestart) return ["warning", `${count(clients.needingRestart)} needing a restart`];
   return clients.running ? ["passing", `${count(clients.running)} running`] : undefined;
 }
 

@@ -7,9 +7,10 @@ import { href, type Params } from "../route";
 import { Action } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
 import { Bar, Head, Loaded, Section, State, type Tone, Warning } from "../ui/parts";
-import { ClientList } from "./config_client_list";
+import { ClientList, RestartWarning } from "./config_client_list";
 import { RevealReasons, reasonText } from "./config_clients";
 import { configCrumbs } from "./config_parts";
+import { Metrics, metricRule } from "./rollout_metrics";
 import { formatStep } from "./rollout_steps";
 
 /** The differences between larger releases load only on their own page. */
@@ -109,6 +110,7 @@ function guardRules({ plan: { guard, repair }, deadlineInS }: Rollout): string[]
     maxUnhealthyPercent === undefined
       ? ""
       : `More than ${maxUnhealthyPercent} % unhealthy instances of ${service}${ifLasting}`,
+    ...(guard.metrics ?? []).map(metricRule),
     ...deadline,
   ].filter(Boolean);
 }
@@ -209,6 +211,7 @@ const WAITS: Record<string, string> = {
   ROLLOUT_WAIT_DEPARTURE: "waits to see whether a client that has left comes back",
   ROLLOUT_WAIT_GUARD: "waits for the guard's time",
   ROLLOUT_WAIT_EVIDENCE: "waits for evidence",
+  ROLLOUT_WAIT_METRIC: "waits for its metrics",
 };
 
 function presentStepText(rollout: Rollout): string {
@@ -276,6 +279,7 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
             <>
               <Steps {...rollout} />
               {rollout.concern && <Warning>Guard: {rollout.concern}</Warning>}
+              <RestartWarning namespace={namespace} />
               {rollout.fetchers && (
                 <Warning>
                   Spring clients that only fetch: {rollout.fetchers.unseen} on the release and unguarded,{" "}
@@ -289,6 +293,7 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
                   lay elsewhere, roll out release {rollout.target} again.
                 </Warning>
               )}
+              <Metrics rollout={rollout} />
               <Counts {...rollout} />
               <Canaries namespace={namespace} rollout={rollout} />
               <div class="split">

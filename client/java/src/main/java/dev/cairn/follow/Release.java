@@ -8,6 +8,7 @@ import java.math.BigInteger;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
@@ -35,11 +36,25 @@ public record Release(
   }
 
   public Stream<String> secretValues() {
-    return propertySources.stream()
-        .flatMap(each -> each.source().entrySet().stream())
-        .filter(property -> secrets.stream().anyMatch(item -> mayComeFrom(property.getKey(), item)))
+    return secretProperties()
         .map(property -> property.getValue().toString())
         .filter(value -> !value.isBlank());
+  }
+
+  public Stream<String> secretKeys() {
+    return secretProperties().map(Map.Entry::getKey);
+  }
+
+  /** Returns the number of each namespace's release, with those of parents. */
+  public Map<String, Long> numbers() {
+    Map<String, Long> numbers = new TreeMap<>();
+    for (String each : String.join(",", versions.values()).split(",")) {
+      int at = each.lastIndexOf('@');
+      if (at > 0 && !each.endsWith("@0")) {
+        numbers.merge(each.substring(0, at), Long.valueOf(each.substring(at + 1)), Math::max);
+      }
+    }
+    return numbers;
   }
 
   /** Shows only the versions, because the properties may be secret. */
@@ -48,6 +63,13 @@ public record Release(
     List<String> released =
         versions.values().stream().filter(each -> !each.endsWith("@0")).toList();
     return released.isEmpty() ? "an empty configuration" : String.join(" ", released);
+  }
+
+  private Stream<Map.Entry<String, Object>> secretProperties() {
+    return propertySources.stream()
+        .flatMap(each -> each.source().entrySet().stream())
+        .filter(
+            property -> secrets.stream().anyMatch(item -> mayComeFrom(property.getKey(), item)));
   }
 
   private static boolean mayComeFrom(String property, String item) {

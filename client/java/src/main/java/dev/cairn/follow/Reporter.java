@@ -6,6 +6,7 @@ import java.net.http.HttpResponse;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -18,6 +19,10 @@ public final class Reporter {
   /** A member takes 1,024 bytes, and a character has up to three. */
   private static final int REASON_CHARACTERS = 340;
 
+  /** An older member refuses a verdict with one of these fields. */
+  private static final Set<String> NEWER_FIELDS =
+      Set.of("started", "needsRestart", "unhealthy", "note", "reasonHasNoSecret");
+
   private final Members members;
   private final Identity identity;
   private final Supplier<Integer> followedMember;
@@ -25,6 +30,7 @@ public final class Reporter {
   private final Semaphore due = new Semaphore(0);
   private final Thread thread = new Thread(this::run, "cairn-report");
   private volatile Map<String, Object> verdict = Map.of();
+  private volatile Condition condition = Condition.WELL;
 
   Reporter(
       Members members, Identity identity, Supplier<Integer> followedMember, Consumer<String> warn) {
@@ -42,23 +48,34 @@ public final class Reporter {
   }
 
   public void reject(Release release, Release accepted, String reason) {
-    String line = reason.replaceAll("\\p{Cntrl}+", " ");
+    reject(release, accepted, reason, false);
+  }
+
+  /** With {@code hasNoSecret}, members show the reason to all who may read the configuration. */
+  public void reject(Release release, Release accepted, String reason, boolean hasNoSecret) {
     verdict =
         Map.of(
-            "versions",
-            release.versions(),
-            "accepted",
-            accepted.versions(),
-            "rejected",
-            true,
-            "reason",
-            line.substring(0, Math.min(line.length(), REASON_CHARACTERS)));
+            "versions", release.versions(),
+            "accepted", accepted.versions(),
+            "rejected", true,
+            "reason", oneLine(reason),
+            "reasonHasNoSecret", hasNoSecret);
     repeat();
+  }
+
+  /**
+   * Repeats the last verdict if the condition has changed. Only one thread may call it at a time.
+   */
+  public void setCondition(Condition next) {
+    if (!next.equals(condition)) {
+      condition = next;
+      repeat();
+    }
   }
 
   /** Waits until a member has the verdict, or all have failed. */
   public void flush() {
-    sendNow(verdict);
+    sendNow(report());
   }
 
   /** Says that the application shuts down cleanly, and waits as {@link #flush} does. */
@@ -74,12 +91,31 @@ public final class Reporter {
     thread.interrupt();
   }
 
+  private static String oneLine(String text) {
+    String line = text.replaceAll("\\p{Cntrl}+", " ");
+    return line.substring(0, Math.min(line.length(), REASON_CHARACTERS));
+  }
+
+  private Map<String, Object> report() {
+    Map<String, Object> fields = new HashMap<>(verdict);
+    Condition now = condition;
+    if (fields.containsKey("versions") && !now.equals(Condition.WELL)) {
+      fields.put("started", now.started());
+      fields.put("needsRestart", now.needsRestart());
+      fields.put("unhealthy", now.isUnhealthy());
+      fields.put("note", oneLine(now.note()));
+      fields.merge(
+          "reasonHasNoSecret", now.hasNoSecret(), (one, other) -> (Boolean) one && (Boolean) other);
+    }
+    return fields;
+  }
+
   private void run() {
     try {
       for (int failures = 0; ; ) {
         due.acquire();
         due.drainPermits();
-        String problem = send(verdict, failures, members.timeout());
+        String problem = send(report(), failures, members.timeout());
         failures = problem == null ? 0 : failures + 1;
         if (failures == 3) {
           warn.accept(
@@ -127,6 +163,9 @@ public final class Reporter {
               .client()
               .sendAsync(request, HttpResponse.BodyHandlers.ofString())
               .get(limit.toMillis(), TimeUnit.MILLISECONDS);
+      if (answer.statusCode() == 400 && body.keySet().removeAll(NEWER_FIELDS)) {
+        return send(body, attempt, limit);
+      }
       if (answer.statusCode() != 200) {
         return "HTTP " + answer.statusCode();
       }

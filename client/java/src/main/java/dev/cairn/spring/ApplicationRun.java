@@ -73,6 +73,7 @@ final class ApplicationRun implements ApplicationListener<ApplicationEvent>, Ord
   private void tellConfig(ApplicationEvent event) {
     if (event instanceof ApplicationPreparedEvent prepared && context == null) {
       context = prepared.getApplicationContext();
+      context.getBeanFactory().registerSingleton("cairnLiveConfig", config);
       ((BeanDefinitionRegistry) context.getBeanFactory())
           .registerBeanDefinition(
               "cairnBeanWatch",

@@ -15,14 +15,19 @@ import org.springframework.core.env.Environment;
 final class Applier {
   private final ConfigurableApplicationContext context;
   private final AtomicReference<ReleaseSource.Parts> shown;
+  private final RestartKeys restartKeys;
   private final Log log;
   private final PropertiesBeans propertiesBeans;
   private final LogLevels logLevels;
 
   Applier(
-      ConfigurableApplicationContext context, AtomicReference<ReleaseSource.Parts> shown, Log log) {
+      ConfigurableApplicationContext context,
+      AtomicReference<ReleaseSource.Parts> shown,
+      RestartKeys restartKeys,
+      Log log) {
     this.context = context;
     this.shown = shown;
+    this.restartKeys = restartKeys;
     this.log = log;
     propertiesBeans = new PropertiesBeans(context, log);
     logLevels = new LogLevels(context);
@@ -34,6 +39,7 @@ final class Applier {
       throw new IllegalArgumentException(release.error());
     }
     ReleaseSource.Parts before = shown.get();
+    restartKeys.noteReads(before.reads());
     ReleaseSource.Parts after = ReleaseSource.Parts.of(release);
     Change change = new Change(context, before, after);
     if (change.keys().isEmpty()) {
@@ -53,18 +59,11 @@ final class Applier {
     plan.run();
 
     log.info("Applied " + release + ", which changes " + change.keys());
-    if (!plan.restartKeys().isEmpty()) {
-      log.warn("Some beans get these properties only at the next start: " + plan.restartKeys());
-    }
     Set<String> unbound = new TreeSet<>(change.keys());
     plan.keysByReader().values().forEach(unbound::removeAll);
     unbound.removeIf(key -> key.startsWith("logging.level."));
-    if (!unbound.isEmpty()) {
-      log.info(
-          "No bean binds "
-              + unbound
-              + ". Conditions and schedules that use them change at the next start.");
-    }
+    plan.needsRestart(change.keys().stream().filter(change.after::isDecrypted).toList());
+    restartKeys.add(change, plan.restartKeys(), unbound);
     try {
       scoped.destroyOld();
       context.publishEvent(new CairnConfigChangedEvent(change.keys()));
@@ -73,12 +72,20 @@ final class Applier {
           "The release stays applied, but a listener has failed: "
               + Reasons.of(error, before.release(), release));
     }
+    restartKeys.noteReads(after.reads());
+    if (!restartKeys.keys().isEmpty()) {
+      log.warn("Some beans get these properties only at the next start: " + restartKeys.keys());
+    }
+    unbound.removeAll(restartKeys.keys());
+    if (!unbound.isEmpty()) {
+      log.info("No bean binds " + unbound + ", so only the Environment shows the change.");
+    }
   }
 
   static void runChecks(ConfigurableApplicationContext context, Environment next) throws Exception {
     for (CairnConfigCheck check :
         context.getBeanProvider(CairnConfigCheck.class).orderedStream().toList()) {
-      check.check(next);
+      ReadKeys.ignoring(() -> check.check(next));
     }
   }
 }

@@ -43,6 +43,30 @@ final class Change {
       return false;
     }
 
+    /** Returns the value that the next start would see, or null. */
+    String valueOf(String key) {
+      if (isDecrypted(key)) {
+        return Stream.of(ReleaseSource.OF_PROFILES, ReleaseSource.SHARED)
+            .map(name -> environment.getPropertySources().get(name))
+            .map(source -> source == null ? null : source.getProperty(key))
+            .toList()
+            .toString();
+      }
+      try {
+        return environment.getProperty(key);
+      } catch (IllegalArgumentException unresolved) {
+        return null;
+      }
+    }
+
+    /**
+     * Spring Cloud decrypts {@code {cipher}} values at the start, into a source that hides cairn's.
+     */
+    boolean isDecrypted(String key) {
+      PropertySource<?> decrypted = environment.getPropertySources().get("decrypted");
+      return decrypted != null && decrypted.containsProperty(key);
+    }
+
     /** Returns null if a placeholder has no value, or refers to itself. */
     String resolve(String text) {
       try {

@@ -9,7 +9,9 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
 import org.apache.commons.logging.Log;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -28,6 +30,10 @@ final class LiveConfig {
   private final ReleaseCache cache;
   private final AtomicReference<ReleaseSource.Parts> shown =
       new AtomicReference<>(ReleaseSource.Parts.of(Release.NONE));
+  private final SeenSecrets secrets = new SeenSecrets();
+  private final List<Runnable> releaseListeners = new CopyOnWriteArrayList<>();
+  private volatile boolean isFromCache;
+  private volatile RestartKeys restartKeys; // null until the application is ready
 
   // The starting thread hands these fields over to the applying thread.
   private Release accepted = Release.NONE;
@@ -39,6 +45,7 @@ final class LiveConfig {
   private String id;
   private volatile Follower follower;
   private Thread applying;
+  private ConditionWatch condition;
   private volatile boolean isClosed;
 
   LiveConfig(CairnImport.Tenant tenant, Log log) {
@@ -51,6 +58,7 @@ final class LiveConfig {
             : tenant.local.bind("spring.application.name", String.class).orElse("application");
     List<String> path = List.of(tenant.name, name, String.join(",", tenant.profiles));
     members = settings.members(path);
+    secrets.add(settings.password());
     String owner = String.join("/", path);
     String port = tenant.local.bind("server.port", String.class).orElse("");
     cache = new ReleaseCache(settings.cachePath(owner, port), owner, log::warn);
@@ -67,12 +75,31 @@ final class LiveConfig {
     return shown.get().release();
   }
 
+  /** True from a start with the cache until cairn offers the release that the application runs. */
+  boolean isFromCache() {
+    return isFromCache;
+  }
+
+  Set<String> restartKeys() {
+    return restartKeys == null ? Set.of() : restartKeys.keys();
+  }
+
+  SeenSecrets secrets() {
+    return secrets;
+  }
+
+  void nowAndAfterEachRelease(Runnable listener) {
+    releaseListeners.add(listener);
+    listener.run();
+  }
+
   void load(ConfigurableEnvironment system) {
     ReleaseCache.Content cached = cache.read();
     accepted = cached.accepted();
     started = cached.started();
     hasFailedBefore = isAbout(cached.rejection(), accepted);
-    Release first = connect(system);
+    Release offered = connect(system);
+    Release first = offered;
     if (first == null) {
       log.warn(
           "No member answers, so the application starts with "
@@ -99,6 +126,8 @@ final class LiveConfig {
     } else {
       log.info("Starting as " + id + " with " + first);
     }
+    isFromCache = hasCache() && !first.equals(offered);
+    secrets.add(first);
     shown.set(ReleaseSource.Parts.of(first));
     if (first.error() != null) {
       throw new StartFailures.CannotStart(first.error(), "Publish a corrected release.");
@@ -181,7 +210,10 @@ final class LiveConfig {
         followAs(registered, earlier);
       }
     }
-    Applier applier = new Applier(context, shown, log);
+    restartKeys = new RestartKeys(shown.get().reads());
+    HealthProbe health = new HealthProbe(context, settings.healthInterval());
+    condition = new ConditionWatch(shown::get, restartKeys, health, secrets, follower.reporter());
+    Applier applier = new Applier(context, shown, restartKeys, log);
     applying = new Thread(() -> applyAll(applier), "cairn-apply");
     applying.setDaemon(true);
     applying.start();
@@ -194,14 +226,16 @@ final class LiveConfig {
         if (next == null) {
           continue;
         }
+        secrets.add(next);
         boolean isNew = next.equals(retried) || !isAbout(rejection, next);
         retried = null;
         if (isNew && (!next.equals(accepted) || rejection != null)) {
           apply(applier, next);
         }
         if (isAbout(rejection, next)) {
-          follower.reporter().reject(next, accepted, rejection.reason());
+          reject(next, accepted, rejection.reason());
         } else if (next.equals(accepted)) {
+          isFromCache = false;
           follower.reporter().accept(next);
         }
       }
@@ -226,6 +260,12 @@ final class LiveConfig {
       log.warn("Rejected " + next + ", and nothing has changed: " + rejection.reason());
     }
     cache.write(accepted, started, rejection);
+    condition.onRelease();
+    releaseListeners.forEach(Runnable::run);
+  }
+
+  private void reject(Release release, Release running, String reason) {
+    follower.reporter().reject(release, running, reason, !secrets.mayBeIn(reason));
   }
 
   /**
@@ -247,7 +287,7 @@ final class LiveConfig {
           hasFailedBefore ? good : accepted,
           started,
           new ReleaseCache.Rejection(tried.versions(), reason, true));
-      follower.reporter().reject(tried, good, reason);
+      reject(tried, good, reason);
       follower.reporter().flush();
     }
     close(false);
@@ -264,6 +304,7 @@ final class LiveConfig {
     follower.close();
     if (applying != null) {
       applying.interrupt();
+      condition.close();
     }
   }
 

@@ -21,6 +21,8 @@ import org.springframework.validation.ObjectError;
 
 /** Words an error for the log and for the rollout, without any secret. */
 final class Reasons {
+  static final String MASK = "***";
+
   private Reasons() {}
 
   static String of(Throwable error, Release... releases) {
@@ -38,7 +40,7 @@ final class Reasons {
         }
       }
     }
-    return new String(shown).replaceAll("\0+", "***");
+    return new String(shown).replaceAll("\0+", MASK);
   }
 
   static boolean showsSecret(Throwable error, Release release) {

@@ -22,9 +22,15 @@ final class ReleaseSource extends EnumerablePropertySource<ConfigurableEnvironme
   static final String SHARED = "cairn";
 
   record Parts(
-      Release release, ConfigurableEnvironment ofProfiles, ConfigurableEnvironment shared) {
+      Release release,
+      ConfigurableEnvironment ofProfiles,
+      ConfigurableEnvironment shared,
+      ReadKeys reads) {
     static Parts of(Release release) {
-      Parts parts = new Parts(release, new AbstractEnvironment() {}, new AbstractEnvironment() {});
+      Parts parts =
+          new Parts(
+              release, new AbstractEnvironment() {}, new AbstractEnvironment() {}, new ReadKeys());
+      parts.ofProfiles.getPropertySources().addFirst(parts.reads);
       for (Release.Source source : release.propertySources()) {
         // The name of a profile's source has a suffix after its namespace.
         String name = source.name().split("[: ]")[1];

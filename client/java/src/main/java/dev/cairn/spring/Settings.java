@@ -34,7 +34,8 @@ record Settings(
     String cert,
     String key,
     String cacheFile,
-    @DefaultValue("5s") Duration timeout) {
+    @DefaultValue("5s") Duration timeout,
+    @DefaultValue("10s") Duration healthInterval) {
   Settings {
     labels = labels == null ? Map.of() : new TreeMap<>(labels);
     urls = urls.stream().map(url -> url.strip().replaceAll("/+$", "")).toList();
