@@ -131,6 +131,13 @@ check-allow-cidr:
 # How long an instance may outlive its TTL after the loss of a member, or while most instances are silent. 0: not at all.
 max-expiry-delay: 1m
 
+# --- Metrics of rollouts ---
+# The Prometheus that rollouts may query, like http://prometheus:9090. Set it on all members.
+# prometheus-url:
+# The authorities for an https URL, and a file with the whole value of the Authorization header.
+# prometheus-ca-file:
+# prometheus-authorization-file:
+
 # --- Logging ---
 # debug, info, warn or error
 log-level: info

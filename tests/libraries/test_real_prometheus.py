@@ -13,7 +13,7 @@ from harness.auth import AuthCluster
 from harness.cluster import free_port
 from harness.folders import Folder
 from harness.logins import client_of
-from harness.real_prometheus import GO_METRICS, Prometheus, needs_prometheus
+from harness.real_prometheus import FURTHER_METRICS, GO_METRICS, Prometheus, needs_prometheus
 from projects import HERE
 
 pytestmark = needs_prometheus
@@ -127,6 +127,25 @@ def a_revert_completes_while_requests_fail(day):
     assert day.await_end()["state"] == "completed"
 
 
+def a_revert_completes_although_the_errors_show_only_after_its_start(day):
+    day.commit("fails", "--no-rollout")
+    day.commit("old")
+    day.await_status(lambda status: "which stops no repair" in status.get("concern", ""), "the errors")
+    assert day.await_end()["state"] == "completed"
+
+
+def requests_that_never_end_abort(day):
+    day.metrics.write_text(GO_METRICS + FURTHER_METRICS)
+    day.roll_out("hangs")
+    assert day.await_end()["reason"].startswith("guard: unfinished was above 100 for 2m")
+
+
+def a_canary_that_cannot_be_scraped_aborts(day):
+    day.metrics.write_text(GO_METRICS + FURTHER_METRICS)
+    day.roll_out("mute")
+    assert day.await_end()["reason"].startswith("guard: scraped was below 1 for 2m")
+
+
 DAYS = [
     errors_abort,
     slow_answers_abort_a_commit,
@@ -135,6 +154,9 @@ DAYS = [
     wrong_queries_are_refused_and_a_good_release_completes,
     without_prometheus_only_the_deadline_ends_a_step,
     a_revert_completes_while_requests_fail,
+    a_revert_completes_although_the_errors_show_only_after_its_start,
+    requests_that_never_end_abort,
+    a_canary_that_cannot_be_scraped_aborts,
 ]
 
 

@@ -229,6 +229,11 @@ Script FailBefore(World& w, bool is_over) {
   for (Run* run : w.Living()) run->failing_share = is_over ? 0 : run->failing_share;
 }
 
+Script FailJustBefore(World& w) {
+  co_await w.For(-2 - w.now());
+  for (Run* run : w.Living()) run->failing_share = 0.3;
+}
+
 // The run fails requests for `on` seconds, and then works for `off` seconds.
 Script FailRequests(World& w, Run& run, int on, int off) {
   w.harmed_at = w.harmed_at.value_or(w.now());
@@ -306,8 +311,9 @@ Script CheckFreePlace(World& w) {
   const Run& first = w.Start(0, 998);
   const Run& second = w.Start(0, 999);
   co_await w.For(3);
-  if (!first.began_on_release || second.began_on_release)
-    w.mistake = "the first start, and only that one, must take the free place";
+  // They may ask different members, so either claim can reach the log first.
+  if (first.began_on_release == second.began_on_release)
+    w.mistake = "exactly one of two starts must take the free place";
 }
 
 // --- The rows ---
@@ -395,6 +401,9 @@ std::vector<Scenario> GoodDays() {
       {"metrics, a revert of errors",
        {With(FailBefore, false), LeaveGaps},
        Changed(&World::Setup::is_repair, true, Measured())},
+      {"metrics, a revert before the errors show",
+       {FailJustBefore},
+       Changed(&World::Setup::is_repair, true, Measured())},
       {"metrics, a revert without Prometheus",
        {StopPrometheus},
        Changed(&World::Setup::is_repair, true, Measured())},
@@ -463,7 +472,6 @@ std::vector<Scenario> BadDays() {
       {"metrics, errors that flap", {}, Measured([](World& w, Run& run) {
          FailRequests(w, run, w.prometheus.range() / 2, w.prometheus.range());
        })},
-      {"metrics, a revert that raises errors", {}, Changed(&World::Setup::is_repair, true, fails)},
       {"metrics, Prometheus stays away", {StopPrometheus}, Measured()},
   };
 }

@@ -14,6 +14,14 @@
 namespace cairn::client::apply {
 namespace {
 
+bool HasSameMetrics(const v1::RolloutPlan& declared, const v1::RolloutPlan& running) {
+  const auto is_same = [](v1::RolloutMetric wanted, const v1::RolloutMetric& used) {
+    if (wanted.for_s() == 0) wanted.set_for_s(used.for_s());  // The member has chosen it.
+    return wanted.SerializeAsString() == used.SerializeAsString();
+  };
+  return std::ranges::equal(declared.guard().metrics(), running.guard().metrics(), is_same);
+}
+
 std::string ReleaseText(const v1::ConfigRelease& release) {
   return absl::StrCat("release ", release.number(), " by ",
                       release.author().empty() ? "somebody" : Printable(AuthorText(release)), " at ",
@@ -166,6 +174,14 @@ class ConfigPlanner {
     if (!agrees && target_agrees) {
       step.action = Step::Action::kFollow;
       step.completes = options_.no_rollout;
+      if (!step.completes && declared.rollout.has_value() &&
+          !HasSameMetrics(*declared.rollout, state.rollout.plan())) {
+        plan_.notes.push_back(
+            absl::StrCat("the rollout of ", step.name,
+                         " keeps the metrics that it began with. To use the declared ones: cairn "
+                         "config rollout abort ",
+                         step.name, ", then apply with --retry"));
+      }
       if (step.completes && state.rollout.wait() == v1::ROLLOUT_WAIT_PAUSED) {
         step.RefuseForDrift(absl::StrCat("its rollout is paused by ", Printable(state.rollout.paused_by()),
                                          ". Resume it first, or leave it out with --only"));

@@ -167,13 +167,10 @@ class PlanChecker {
       return CheckItems(edit, step);
     }
     if (IsAboutFiles(answer.status()) || absl::IsPermissionDenied(answer.status())) {
-      // A guard that finds no instance or no metric refuses the start, although the service may need just
-      // this release.
-      const bool may_be_down =
-          step->rollout != nullptr &&
-          (!step->rollout->guard().service().empty() || !step->rollout->guard().metrics().empty()) &&
-          absl::IsFailedPrecondition(answer.status()) &&
-          RefusedPart(answer.status()).value_or(kWholeRelease) == kWholeRelease;
+      // A guard that finds no instance refuses the start, although the service may need just this release.
+      const bool may_be_down = step->rollout != nullptr && !step->rollout->guard().service().empty() &&
+                               absl::IsFailedPrecondition(answer.status()) &&
+                               RefusedPart(answer.status()).value_or(kWholeRelease) == kWholeRelease;
       step->Refuse(PlaceOfFault(*step->declared, answer.status()),
                    MessageText(message) + (may_be_down ? ". " + AdviceInOutage(*step) : ""));
       return absl::OkStatus();

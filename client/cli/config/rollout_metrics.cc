@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/formats/yaml_reader.h"
 #include "common/message_text.h"
+#include "common/metric_text.h"
 
 namespace cairn::client {
 namespace {
@@ -16,6 +17,7 @@ v1::RolloutMetric ReadMetric(agent::YamlFile& file, const formats::Node& node) {
   agent::YamlSection section(file, node, "the metric " + QuotedInMessage(node.key));
   v1::RolloutMetric metric;
   metric.set_name(node.key);
+  if (!IsMetricName(node.key)) section.Fail("a name has 1 to 64 letters, digits and any of _-.");
   const bool has_max = section.Has("max");
   const bool has_one_limit = has_max != section.Has("min");
   metric.set_for_s(static_cast<uint32_t>(absl::ToInt64Seconds(
@@ -40,6 +42,8 @@ std::vector<v1::RolloutMetric> ReadMetrics(agent::YamlFile& file, const formats:
     file.Fail(node, "metrics: write the name of each metric, with its query and its max or min below it");
     return metrics;
   }
+  if (node.children.size() > kMostMetrics)
+    file.Fail(node, absl::StrCat("metrics: a rollout has at most ", kMostMetrics));
   for (const formats::Node& each : node.children) metrics.push_back(ReadMetric(file, each));
   return metrics;
 }

@@ -133,9 +133,11 @@ absl::StatusOr<Properties> SourceReader::Read(const std::string& name_space,
   for (const v1::ConfigItem* item : items) {
     const absl::StatusOr<std::vector<Node>> documents = DocumentsOf(*item);
     if (!documents.ok()) {
+      // Applications log this text, and the cause quotes the item.
+      const std::string cause = item->secret() ? "the secret has a malformed document or profile expression"
+                                               : std::string(documents.status().message());
       return absl::FailedPreconditionError(absl::StrCat("item ", QuotedInMessage(item->key()), " of ",
-                                                        name_space,
-                                                        " cannot be served: ", documents.status().message()));
+                                                        name_space, " cannot be served: ", cause));
     }
     if (!FlattenDocuments(*documents, *item, &layers[LayerOf(item)])) return AnswerTooLarge();
   }

@@ -58,8 +58,6 @@ inline constexpr size_t kHashFrom = 100;
 inline constexpr size_t kCanariesShown = 20;
 // A starting client waits at most this long for a place among the canaries. It then gets the base.
 inline constexpr absl::Duration kWaitForPlace = absl::Seconds(2);
-inline constexpr int kMetrics = 5;
-inline constexpr size_t kMetricNameBytes = 64;
 inline constexpr size_t kMetricQueryBytes = 4096;
 
 // --- Clients that only fetch ---

@@ -12,7 +12,7 @@ from harness import find_build_directory, wait_until
 from harness.auth import AuthCluster
 from harness.java import needs_maven
 from harness.logins import client_of
-from harness.real_prometheus import SPRING_METRICS, Prometheus, needs_prometheus
+from harness.real_prometheus import FURTHER_METRICS, SPRING_METRICS, Prometheus, needs_prometheus
 from harness.spring_streams import Team
 from released.programs import released_programs, why_unavailable
 
@@ -22,6 +22,7 @@ ACTUATOR = {
     "management.endpoints.web.exposure.include": "health,env,configprops,info,prometheus",
     "management.endpoint.env.show-values": "always",
     "management.endpoint.configprops.show-values": "always",
+    "management.health.livenessstate.enabled": "true",
     "cairn.health-interval": "1s",
 }
 
@@ -60,7 +61,8 @@ def restart(shop):
 
 
 @pytest.mark.parametrize(
-    ("key", "value"), [("orders.url", "no url"), ("orders.express", "on"), ("orders.cron", "@daily")]
+    ("key", "value"),
+    [("orders.url", "no url"), ("pool.express", "on"), ("pool.sweepCron", "@daily"), ("orders.routes.new", "a")],
 )
 def test_a_key_needs_a_restart_until_its_value_is_back(team, shop, cairn, key, value):
     needs = f"only a restart changes {key}"
@@ -74,21 +76,24 @@ def test_a_key_needs_a_restart_until_its_value_is_back(team, shop, cairn, key, v
 
 
 def test_a_key_that_is_read_again_or_overridden_needs_no_restart(team, shop):
-    assert team.verdict({"server.port": 1}) == "applied"
+    assert team.verdict({"server.port": 1, "orders.archive": "http://lazy"}) == "applied"
     team.verdict({"orders.failing": 0})
     shop.ask("order")
     await_client(team, lambda client: not client.needs_restart, "the read to count")
-    assert team.verdict({"orders.failing": None, "server.port": None}) == "applied"
+    assert team.verdict({"orders.failing": None, "server.port": None, "orders.archive": None}) == "applied"
 
 
 def test_a_rotated_password_needs_a_restart_and_the_actuator_shows_no_secret(team, shop, cairn):
     team.verdict({"spring.datasource.password": "second password Qx8"}, secret=True)
-    team.verdict({"pool.name": "with ${spring.datasource.password}", "pool.token": "in the open"})
+    team.verdict({"api.keys": "Qx1,Qx2"}, secret=True)
+    team.verdict(
+        {"pool.name": "with ${spring.datasource.password}", "pool.token": "in the open", "pool.hosts": "${api.keys}"}
+    )
     assert "only a restart changes spring.datasource.password" in cairn("config", "clients", team.namespace)
     for path in ("env", "configprops", "env/spring.datasource.password", "env/pool.name"):
         shown = json.dumps(shop.ask(f"actuator/{path}"))
         assert "Qx" not in shown and ("in the open" in shown or "/" in path)
-    team.publish({"pool.name": None, "pool.token": None})
+    team.publish({"pool.name": None, "pool.token": None, "pool.hosts": None})
     assert team.verdict({"spring.datasource.password": "first password Qx7"}, secret=True) == "applied"
 
 
@@ -99,7 +104,19 @@ def test_only_a_reason_with_a_piece_of_a_secret_is_withheld(team, shop, cairn):
     for quoted in ("${spring.datasource.password}", "a Zmlyc3QgcGFzc3dvcmQgUXg3"):
         assert "has a space" in team.verdict({"pool.size": 5, "password": quoted})
         assert "rejected: withheld" in cairn("config", "clients", team.namespace)
-    assert team.verdict({"password": None}) == "applied"
+    cairn(
+        "config",
+        "set",
+        team.namespace,
+        "unreadable",
+        "--format=yaml",
+        "--secret",
+        "--file=-",
+        stdin="spring.config.activate.on-profile: Qx9 & b | c",
+    )
+    await_client(team, lambda client: "profile" in client.reason, "the rejection")
+    assert "rejected: withheld" in cairn("config", "clients", team.namespace) and "Qx9" not in shop.log()
+    assert team.verdict({"password": None, "unreadable": None}) == "applied"
 
 
 def test_a_gauge_and_the_info_name_the_release_and_the_cache(team, shop):
@@ -140,17 +157,37 @@ def test_a_restart_proves_or_fails_a_release(team, shop):
 
 
 def test_a_release_that_turns_the_health_down_is_aborted_without_a_service(team, shop):
-    team.roll_out({"management.health.diskspace.threshold": "1000TB"}, bake_s=20)
-    assert await_client(team, lambda client: client.unhealthy, "the report").reason.startswith(
-        "health is DOWN: diskSpace"
-    )
+    team.roll_out({"orders.broken": "yes"}, bake_s=20)
+    assert await_client(team, lambda client: client.unhealthy, "the report").reason == "health is DOWN: livenessState"
     assert "1 of 1 clients have been unhealthy" in team.await_end()
     await_client(team, lambda client: not client.unhealthy, "the recovery")
 
 
+def test_a_health_group_leaves_out_an_indicator_that_is_always_down(cluster, shop_of, boot):
+    team = Team(cluster.root)
+    always_down = ACTUATOR | {"management.health.diskspace.threshold": "1000TB"}
+    with shop_of(boot, team.tenant, cluster.members, always_down) as shop:
+        shop.start()
+        assert await_client(team, lambda client: client.unhealthy, "the report").reason == "health is DOWN: diskSpace"
+        assert "set cairn.health-group" in shop.log()
+        shop.properties |= {
+            "cairn.health-group": "own",
+            "management.endpoint.health.group.own.include": "livenessState",
+        }
+        assert restart(shop)
+        team.publish({"pool.size": 5})
+        team.roll_out({"pool.size": 6}, bake_s=5)
+        assert team.await_end() == "completed"
+        team.publish({"orders.broken": "yes"})
+        assert (
+            await_client(team, lambda client: client.unhealthy, "the report").reason == "health is DOWN: livenessState"
+        )
+
+
 @needs_prometheus
 def test_the_manuals_queries_abort_a_release_that_fails_requests(program, shop_of, boot, tmp_path):
-    metrics = [{"name": name, **terms} for name, terms in yaml.safe_load(SPRING_METRICS).items()]
+    further = FURTHER_METRICS.replace("http_requests_in_flight", "http_server_requests_active_seconds_count")
+    metrics = [{"name": name, **terms} for name, terms in yaml.safe_load(SPRING_METRICS + further).items()]
     with contextlib.ExitStack() as stack:
         prometheus = stack.enter_context(contextlib.closing(Prometheus(tmp_path)))
         cluster = stack.enter_context(AuthCluster(program, flags=[f"--prometheus-url={prometheus.url}"]))

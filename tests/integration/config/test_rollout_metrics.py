@@ -75,6 +75,8 @@ def shop(cluster, cli, tmp_path):
         ("errors: {query: up, max: .nan}", "a plain number"),
         ("errors: {query: up, maximum: 1}", "maximum"),
         ("errors: {max: 1}", "query"),
+        ("many errors: {query: up, max: 1}", "a name has"),
+        ("".join(f"m{number}: {{query: up, max: 1}}\n" for number in range(6)), "at most 5"),
     ],
 )
 def test_a_wrong_file_names_its_mistake(shop, text, cause):
@@ -114,7 +116,7 @@ def test_hostile_answers_get_a_cause_and_the_member_goes_on(shop, prometheus):
     assert "HTTP 302" in shop.tries("moved")
     assert "cannot ask Prometheus" in shop.tries("junk")
     with shop.client():
-        assert "did not answer within two seconds" in shop.roll_out("errors: {query: hangs, max: 1}")
+        assert "no answer within two seconds" in shop.roll_out("errors: {query: hangs, max: 1}")
         assert "waits for its metrics" in shop.await_status("errors has no value: cannot ask Prometheus")
         assert "completed" in shop.cairn("config", "rollout", "promote", shop.namespace)
 
@@ -130,6 +132,19 @@ def test_a_folder_is_refused_for_an_empty_answer_but_its_revert_is_not(shop, tmp
     folder.declare_shop("pool: 1", rollout=rollout)
     assert "The repair goes on without it" in folder.apply("--wait")
     assert folder.values() == {"pool": "1"}
+
+
+def test_a_folder_says_that_a_running_rollout_keeps_its_metrics(shop, prometheus, tmp_path):
+    folder = Folder(shop.cairn, tmp_path / "git", tenant="kept")
+    prometheus.answers["up"] = vector(0)
+    for values, limit, has_note in [
+        ("pool: 1", 1, False),
+        ("pool: 2", 1, False),
+        ("pool: 2", 1, False),
+        ("pool: 2", 2, True),
+    ]:
+        folder.declare_shop(values, rollout={"bake": "1h", "metrics": {"errors": {"query": "up", "max": limit}}})
+        assert ("keeps the metrics" in folder.apply()) == has_note
 
 
 def test_tls_a_rotating_login_rights_and_a_member_without_the_setting(server, cli, tmp_path):

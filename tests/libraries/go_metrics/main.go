@@ -1,5 +1,5 @@
 // Command shop is a service for test_real_prometheus.py. It has promhttp's usual metrics, and sends itself ten
-// requests a second. Its configuration can make them fail or slow, while the program stays healthy.
+// requests a second. Its configuration can make them fail, slow or hang, while the program stays healthy.
 //
 // usage: shop NAMESPACE ADDRESS
 package main
@@ -31,6 +31,8 @@ func serve(answer http.ResponseWriter, _ *http.Request) {
 		answer.WriteHeader(http.StatusInternalServerError)
 	case "slow":
 		time.Sleep(time.Second)
+	case "hangs":
+		select {}
 	}
 }
 
@@ -50,10 +52,17 @@ func main() {
 	requests := promauto.NewCounterVec(prometheus.CounterOpts{Name: "http_requests_total"}, []string{"code"})
 	times := promauto.NewHistogramVec(prometheus.HistogramOpts{Name: "http_request_duration_seconds"}, nil)
 	handler := promhttp.InstrumentHandlerCounter(requests, promhttp.InstrumentHandlerDuration(times, http.HandlerFunc(serve)))
+	handler = promhttp.InstrumentHandlerInFlight(promauto.NewGauge(prometheus.GaugeOpts{Name: "http_requests_in_flight"}), handler).ServeHTTP
 	go func() {
 		for range time.Tick(100 * time.Millisecond) {
 			go handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil))
 		}
 	}()
-	log.Fatal(http.ListenAndServe(os.Args[2], promhttp.Handler()))
+	log.Fatal(http.ListenAndServe(os.Args[2], http.HandlerFunc(func(answer http.ResponseWriter, request *http.Request) {
+		if mode.Load() == "mute" {
+			answer.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		promhttp.Handler().ServeHTTP(answer, request)
+	})))
 }

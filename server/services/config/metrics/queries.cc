@@ -5,7 +5,7 @@
 namespace cairn::server {
 namespace {
 
-constexpr int kRequestsAtOnce = 4;
+constexpr int kRequestsAtOnce = 4, kSlowRequestsAtOnce = 2;
 constexpr absl::Duration kTimeBetweenQuestions = absl::Seconds(10), kTimeInAHurry = absl::Seconds(2);
 constexpr absl::Duration kTimeOfTrial = absl::Seconds(2);
 
@@ -35,28 +35,34 @@ std::vector<MetricReading> MetricQueries::Poll(const v1::RolloutGuard& guard, in
     MetricReading& reading = entry->reading;
     readings.push_back(reading);
     reading.is_new = false;
-    const bool is_due = !reading.latest.has_value() ||
-                        now - reading.asked_at >= (hurries ? kTimeInAHurry : kTimeBetweenQuestions);
-    if (is_due && !std::exchange(entry->asks_latest, true)) {
-      of_rollouts_.push_back(
-          {{metric.query()}, entry, [&own = *entry](MetricValue value, absl::Duration asked_at) {
-             own.asks_latest = false;
-             own.reading = {std::move(value), asked_at, true, own.reading.before};
-           }});
-    }
-    const bool lacks_before = !reading.before.has_value() || absl::IsUnavailable(reading.before->status());
-    if (lacks_before && now - entry->before_asked_at >= kTimeBetweenQuestions &&
-        !std::exchange(entry->asks_before, true)) {
-      of_rollouts_.push_back(
-          {{metric.query(), start_ms}, entry, [&own = *entry](MetricValue value, absl::Duration asked_at) {
-             own.asks_before = false;
-             own.before_asked_at = asked_at;
-             own.reading.before = std::move(value);
-           }});
+    if (entry->is_asking) continue;
+    const auto is_answered = [](const std::optional<MetricValue>& value) {
+      return value.has_value() && !absl::IsUnavailable(value->status());
+    };
+    if (is_answered(reading.latest) && !is_answered(reading.before) && !entry->has_tried_before) {
+      Ask({metric.query(), start_ms}, entry);
+    } else if (!reading.latest.has_value() ||
+               now - reading.asked_at >= (hurries ? kTimeInAHurry : kTimeBetweenQuestions)) {
+      Ask({metric.query()}, entry);
     }
   }
   SendWaiting();
   return readings;
+}
+
+void MetricQueries::Ask(MetricQuestion question, const std::shared_ptr<Subscription::Entry>& entry) {
+  entry->is_asking = true;
+  entry->has_tried_before = question.time_ms.has_value();
+  auto note = [this, &own = *entry](MetricValue value, absl::Duration asked_at) {
+    own.is_asking = false;
+    own.was_slow = loop_.Now() - asked_at > kTimeOfTrial;
+    if (own.has_tried_before) {
+      own.reading.before = std::move(value);
+    } else {
+      own.reading = {std::move(value), asked_at, true, own.reading.before};
+    }
+  };
+  (entry->was_slow ? slow_ : of_rollouts_).push_back({std::move(question), entry, std::move(note)});
 }
 
 void MetricQueries::Try(const v1::RolloutGuard& guard, TrialDone done) {
@@ -66,7 +72,7 @@ void MetricQueries::Try(const v1::RolloutGuard& guard, TrialDone done) {
         count, absl::FailedPreconditionError("this member has no --prometheus-url: set it on all members")));
   }
   const std::shared_ptr<Trial> trial = trials_.emplace_back(std::make_shared<Trial>(Trial{
-      std::vector<MetricValue>(count, absl::UnavailableError("Prometheus did not answer within two seconds")),
+      std::vector<MetricValue>(count, absl::UnavailableError("its query got no answer within two seconds")),
       count, std::move(done), nullptr}));
   trial->timer = loop_.After(kTimeOfTrial, [this, &own = *trial] { Finish(own); });
   for (size_t i = 0; i < count; ++i) {
@@ -92,16 +98,20 @@ void MetricQueries::Finish(Trial& trial) {
 }
 
 void MetricQueries::SendWaiting() {
-  for (std::deque<Request>* queue : {&of_rollouts_, &of_trials_}) {
-    while (!queue->empty() && (queue->front().asker.expired() || running_ < kRequestsAtOnce)) {
+  for (std::deque<Request>* queue : {&of_rollouts_, &of_trials_, &slow_}) {
+    const int slow = queue == &slow_ ? 1 : 0;
+    while (!queue->empty() && (queue->front().asker.expired() ||
+                               (running_ < kRequestsAtOnce && running_slow_ + slow <= kSlowRequestsAtOnce))) {
       Request request = std::move(queue->front());
       queue->pop_front();
       if (request.asker.expired()) continue;
       ++running_;
+      running_slow_ += slow;
       ask_(std::move(request.question),
-           lifetime_.Guard([this, asker = std::move(request.asker), done = std::move(request.done),
+           lifetime_.Guard([this, slow, asker = std::move(request.asker), done = std::move(request.done),
                             asked_at = loop_.Now()](MetricValue value) mutable {
              --running_;
+             running_slow_ -= slow;
              if (!asker.expired()) done(std::move(value), asked_at);
              SendWaiting();
            }));

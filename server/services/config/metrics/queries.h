@@ -1,6 +1,8 @@
 // Puts a member's questions to Prometheus: those of the rollouts that it leads, and the trials of new plans.
 //
 // At most four requests run at once. Running rollouts go first, so a flood of dry runs cannot stop them.
+// Queries that were slow the last time go last and get only two of the four, so one team's queries cannot
+// stop another's.
 //
 // Thread safety: the core loop's thread. The loop is borrowed.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_METRICS_QUERIES_H_
@@ -26,8 +28,8 @@ class MetricQueries {
     friend class MetricQueries;
     struct Entry {
       MetricReading reading;
-      bool asks_latest = false, asks_before = false;
-      absl::Duration before_asked_at = -absl::InfiniteDuration();
+      bool is_asking = false, was_slow = false;
+      bool has_tried_before = false;  // since the latest answer
     };
     std::vector<std::shared_ptr<Entry>> entries_;
   };
@@ -56,14 +58,15 @@ class MetricQueries {
   };
   struct Trial;
 
+  void Ask(MetricQuestion question, const std::shared_ptr<Subscription::Entry>& entry);
   void SendWaiting();
   void Finish(Trial& trial);
 
   Loop& loop_;
   const AskMetric ask_;
-  std::deque<Request> of_rollouts_, of_trials_;
+  std::deque<Request> of_rollouts_, of_trials_, slow_;
   std::vector<std::shared_ptr<Trial>> trials_;
-  int running_ = 0;
+  int running_ = 0, running_slow_ = 0;
   Lifetime lifetime_;
 };
 

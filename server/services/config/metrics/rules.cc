@@ -1,6 +1,8 @@
 #include "server/services/config/metrics/rules.h"
 
 #include <algorithm>
+#include <cmath>
+#include <limits>
 #include <tuple>
 #include <utility>
 
@@ -50,6 +52,9 @@ void TakeReading(const v1::RolloutMetric& metric, const MetricReading& reading, 
     state->set_problem("Prometheus has not answered yet");
   } else if (now - reading.asked_at > kOldestFreshValue) {
     state->set_problem("the last answer is older than 30 s");
+  } else if (reading.latest->ok() && std::abs(**reading.latest) >= std::numeric_limits<double>::max() &&
+             !BreaksLimit(metric, **reading.latest)) {
+    state->set_problem("the query gives infinity, as a division by zero does");
   } else {
     state->set_problem(std::string(reading.latest->status().message()));
     if (reading.latest->ok()) state->set_value(**reading.latest);
@@ -70,10 +75,13 @@ std::pair<MetricVerdict::Kind, std::string> JudgeMetric(const MetricSubject& rol
                                                         const v1::RolloutMetric& metric,
                                                         const MetricFacts& facts,
                                                         v1::RolloutMetricState* state) {
-  // Most clients keep the bad release in a repair's first steps, so its errors say nothing about the repair.
-  if (rollout.is_repair &&
-      (!state->has_value() || !state->has_before() || BreaksLimit(metric, state->before())))
-    return {MetricVerdict::kAllows, ""};
+  // The errors of the release before go on in a repair's first steps, and may only now reach the rates.
+  if (rollout.is_repair) {
+    const bool is_beyond = state->has_value() && BreaksLimit(metric, state->value());
+    return {
+        MetricVerdict::kAllows,
+        is_beyond ? absl::StrCat(metric.name(), " is ", BeyondText(metric), ", which stops no repair") : ""};
+  }
   if (!state->has_value())
     return {MetricVerdict::kStopsClock, metric.name() + " has no value: " + state->problem()};
   if (!BreaksLimit(metric, state->value())) return {MetricVerdict::kAllows, ""};
@@ -105,7 +113,8 @@ MetricVerdict JudgeMetrics(const MetricSubject& rollout, const MetricFacts& fact
       AddPoint(metric, std::move(point), &state);
     }
     auto [kind, why] = JudgeMetric(rollout, metric, facts, &state);
-    if (kind > verdict.kind) std::tie(verdict.kind, verdict.why) = std::pair(kind, std::move(why));
+    if (std::pair(kind, !why.empty()) > std::pair(verdict.kind, !verdict.why.empty()))
+      std::tie(verdict.kind, verdict.why) = std::pair(kind, std::move(why));
     if (state.has_value() && !rollout.is_repair)
       verdict.asked_at = std::min(verdict.asked_at, reading.asked_at);
   }

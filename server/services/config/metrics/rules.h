@@ -37,7 +37,7 @@ struct MetricVerdict {
   // In rising order.
   enum Kind : uint8_t { kAllows, kStopsClock, kRestartsClock, kAborts };
   Kind kind = kAllows;
-  std::string why = {};
+  std::string why = {};  // With kAllows, it may be a warning.
   // When the oldest of the values that allow the step was asked for.
   absl::Duration asked_at = absl::InfiniteDuration();
   MetricStates states = {};

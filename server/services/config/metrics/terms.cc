@@ -18,6 +18,7 @@ namespace {
 // A blip stays in a rate for its whole range, so a shorter time would abort for each blip.
 constexpr int kRangesUntilAbort = 2;
 constexpr absl::Duration kShortestDefaultUntilAbort = absl::Minutes(2);
+constexpr char kWayAround[] = ", use rollout start --repair, or apply --no-rollout";
 
 // Returns PromQL without its strings, comments and blanks, in lower case.
 std::string BareQuery(std::string_view query) {
@@ -51,12 +52,6 @@ absl::Duration LeadingDuration(std::string_view text) {
     text.remove_prefix(unit->first.size());
     sum += absl::Seconds(count * unit->second);
   }
-}
-
-bool IsMetricName(const std::string& name) {
-  return !name.empty() && name.size() <= config_limits::kMetricNameBytes &&
-         std::ranges::all_of(
-             name, [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-' || c == '.'; });
 }
 
 // Returns what is wrong with the metric, or "".
@@ -99,9 +94,8 @@ absl::Duration LongestRange(std::string_view query) {
 absl::Status CompleteMetrics(v1::RolloutPlan* plan) {
   if (plan->guard().metrics().empty()) return absl::OkStatus();
   if (plan->bake_s() == 0) return absl::InvalidArgumentError("a guard on metrics needs a bake");
-  if (plan->guard().metrics_size() > config_limits::kMetrics)
-    return absl::InvalidArgumentError(
-        absl::StrCat("a rollout has at most ", config_limits::kMetrics, " metrics"));
+  if (static_cast<size_t>(plan->guard().metrics_size()) > kMostMetrics)
+    return absl::InvalidArgumentError(absl::StrCat("a rollout has at most ", kMostMetrics, " metrics"));
   std::set<std::string> names;
   for (v1::RolloutMetric& metric : *plan->mutable_guard()->mutable_metrics()) {
     const std::string fault =
@@ -129,18 +123,18 @@ absl::StatusOr<std::vector<std::string>> JudgeFirstValues(const v1::RolloutPlan&
     const bool can_pass =
         value.ok() || absl::IsUnavailable(value.status()) || absl::IsOutOfRange(value.status());
     if (!can_pass && !plan.repair()) {
-      return absl::FailedPreconditionError(
-          absl::IsNotFound(value.status())
-              ? problem + ". Check its names and labels, and that its range covers two scrapes. If the service is down, mark the rollout as a repair"
-              : problem);
+      const char* const advice =
+          ". Check its names and labels, and that its range covers two scrapes. If the service is down";
+      return absl::FailedPreconditionError(absl::IsNotFound(value.status()) ? problem + advice + kWayAround
+                                                                            : problem);
     }
     const char* outcome =
         plan.repair() ? ". The repair goes on without it" : ". No step ends until that changes";
     if (!value.ok()) warnings.push_back(problem + outcome);
     if (value.ok() && BreaksLimit(metric, *value)) {
-      warnings.push_back(
-          absl::StrCat(subject, "it is ", MetricNumber(*value), " already, which is ", BeyondText(metric),
-                       outcome, plan.repair() ? "" : ". If this release is the cure, mark it as a repair"));
+      warnings.push_back(absl::StrCat(subject, "it is ", MetricNumber(*value), " already, which is ",
+                                      BeyondText(metric), outcome));
+      if (!plan.repair()) absl::StrAppend(&warnings.back(), ". If this release is the cure", kWayAround);
     }
     for (const std::string& warning : WarningsOnQuery(metric, plan.bake_s()))
       warnings.push_back(subject + warning);

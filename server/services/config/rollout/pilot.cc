@@ -315,7 +315,8 @@ RolloutPilot::Move RolloutPilot::Bake(const ConfigNamespace& name_space, const C
                      AnyMember(name_space, [](const auto& totals) { return totals.has_candidates(); });
   if (!skips && (!is_baked || wait != v1::ROLLOUT_WAIT_UNSPECIFIED)) return std::nullopt;
   internal::ConfigRolloutMove promotion =
-      MoveOf(name_space, internal::ConfigRolloutMove::PROMOTE, verdict.why);
+      MoveOf(name_space, internal::ConfigRolloutMove::PROMOTE,
+             verdict.why.empty() && !metrics.why.empty() ? "warning: " + metrics.why : verdict.why);
   promotion.set_faults_seen(sum_.faults());
   promotion.set_skips(skips);
   return promotion;

@@ -262,6 +262,8 @@ class CanaryJudge {
     std::string why = absl::StrCat(proven, " of ", needed, " canaries have been healthy for ",
                                    absl::FormatDuration(TimeToProve(rollout_.bake_s)), ", and 90% must");
     if (counts.clients() == 0) absl::StrAppend(&why, "; all clients have left");
+    if (counts.settled() == 0 && counts.minute_old() > 0)
+      absl::StrAppend(&why, "; no client has been healthy for a minute, so see cairn config clients");
     if (counts.left() > 0) absl::StrAppend(&why, "; ", counts.left(), " left lately");
     if (unregistered > 0) absl::StrAppend(&why, "; ", unregistered, " without an instance");
     return {RolloutVerdict::kLacksProof, std::move(why)};

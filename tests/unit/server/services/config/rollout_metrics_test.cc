@@ -18,6 +18,10 @@ class RolloutMetricsTest : public RolloutClockTest {
     RaiseLevel(storage::Level::kCanaries);
     ask_metric_ = [this](const MetricQuestion& question, absl::AnyInvocable<void(MetricValue)> done) {
       ++asked_;
+      if (question.query == "slow") {
+        return timers_.push_back(kernel_.loop().After(
+            absl::Seconds(5), [done = std::move(done)]() mutable { done(absl::UnavailableError("late")); }));
+      }
       waiting_.emplace_back(question.time_ms.has_value(), std::move(done));
       kernel_.loop().Post([this] { Answer(); });
     };
@@ -60,6 +64,7 @@ class RolloutMetricsTest : public RolloutClockTest {
   MetricValue before_ = 0.0, value_ = 0.0;
   bool hangs_ = false;
   int asked_ = 0;
+  std::vector<std::unique_ptr<Timer>> timers_;
   std::deque<std::pair<bool, absl::AnyInvocable<void(MetricValue)>>> waiting_;
 };
 
@@ -208,18 +213,40 @@ TEST_F(RolloutMetricsTest, AStepEndsOnlyWithAnAnswerFromAfterItsTime) {
   EXPECT_EQ(Rollout().step(), 1U);
 }
 
-TEST_F(RolloutMetricsTest, ARepairIgnoresAMetricThatFailedOrWasMissingBefore) {
+TEST_F(RolloutMetricsTest, ARepairIsNeitherHeldNorAbortedAndWarnsOfABrokenLimit) {
   int release = 1;
-  for (const MetricValue& before :
-       std::vector<MetricValue>{0.3, absl::NotFoundError("none"), absl::UnavailableError("down")}) {
-    before_ = before;
-    value_ = 0.0;
+  for (const MetricValue& value :
+       std::vector<MetricValue>{absl::NotFoundError("none"), absl::UnavailableError("down"), 0.3}) {
+    value_ = value;
     StartRollout(Set({{"a", absl::StrCat(++release)}}), Measured(100, /*repair=*/true));
-    Live(20);
-    value_ = 0.3;
-    Live(200);
-    EXPECT_EQ(Rollout().state(), v1::ROLLOUT_STATE_COMPLETED) << before.status();
+    Live(220);
+    EXPECT_EQ(Rollout().state(), v1::ROLLOUT_STATE_COMPLETED) << value.status();
   }
+  EXPECT_EQ(Rollout().reason(), "warning: errors is above 0.05, which stops no repair");
+}
+
+TEST_F(RolloutMetricsTest, InfinityKeepsNoLimit) {
+  Start(Measured());
+  value_ = std::numeric_limits<double>::lowest();
+  Live(200);
+  EXPECT_THAT(Rollout().concern(), HasSubstr("errors has no value: the query gives infinity"));
+}
+
+TEST_F(RolloutMetricsTest, SlowQueriesOfOtherRolloutsHoldNeitherAStepNorATrial) {
+  v1::RolloutPlan slow = Measured(3600);
+  slow.mutable_guard()->mutable_metrics(0)->set_query("slow");
+  for (int i = 0; i < 30; ++i) {
+    MustPublish(Set({{"a", "1"}}), absl::StrCat("acme/prod/slow", i));
+    v1::PublishRequest request = Publication(absl::StrCat("acme/prod/slow", i), Set({{"a", "2"}}));
+    *request.mutable_rollout() = slow;
+    service_->Publish(Caller::Anonymous(), request, [](const auto& response) { EXPECT_TRUE(response.ok()); });
+  }
+  Live(60);
+  ASSERT_EQ(service_->stats().rollouts, 30U);
+  EXPECT_EQ(Try(Measured()), "");
+  Start(Measured());
+  Live(75);
+  EXPECT_EQ(Rollout().step(), 1U);
 }
 
 TEST_F(RolloutMetricsTest, AHangingPrometheusGetsFourRequestsAndFailsNoDryRun) {
@@ -230,7 +257,7 @@ TEST_F(RolloutMetricsTest, AHangingPrometheusGetsFourRequestsAndFailsNoDryRun) {
                       [&warnings](const auto& response) { warnings.push_back(response->warnings(0)); });
   }
   Live(3);
-  EXPECT_THAT(warnings, testing::AllOf(testing::SizeIs(20), testing::Each(HasSubstr("did not answer"))));
+  EXPECT_THAT(warnings, testing::AllOf(testing::SizeIs(20), testing::Each(HasSubstr("no answer"))));
   hangs_ = false;
   Answer();
   Live(1);

@@ -77,8 +77,7 @@ final class ApplicationRun implements ApplicationListener<ApplicationEvent>, Ord
       ((BeanDefinitionRegistry) context.getBeanFactory())
           .registerBeanDefinition(
               "cairnBeanWatch",
-              new RootBeanDefinition(
-                  BeanWatch.class, () -> new BeanWatch(context, config::release)));
+              new RootBeanDefinition(BeanWatch.class, () -> config.watchBeans(context)));
       SmartInitializingSingleton checks = () -> config.checkAtStart(context);
       ((BeanDefinitionRegistry) context.getBeanFactory())
           .registerBeanDefinition(

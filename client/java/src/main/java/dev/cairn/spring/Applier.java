@@ -61,7 +61,7 @@ final class Applier {
     log.info("Applied " + release + ", which changes " + change.keys());
     Set<String> unbound = new TreeSet<>(change.keys());
     plan.keysByReader().values().forEach(unbound::removeAll);
-    unbound.removeIf(key -> key.startsWith("logging.level."));
+    unbound.removeIf(LogLevels::isLevel);
     plan.needsRestart(change.keys().stream().filter(change.after::isDecrypted).toList());
     restartKeys.add(change, plan.restartKeys(), unbound);
     try {

@@ -4,6 +4,8 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.springframework.boot.actuate.endpoint.SanitizingFunction;
 import org.springframework.boot.actuate.info.InfoContributor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -51,12 +53,16 @@ public class CairnActuatorConfiguration {
         Gauge.builder("cairn.config.restart.keys", () -> config.restartKeys().size())
             .description("The properties that change only at the next start")
             .register(registry);
-        config.nowAndAfterEachRelease(() -> addReleases(config, registry));
+        Set<String> known = ConcurrentHashMap.newKeySet();
+        config.nowAndAfterEachRelease(() -> addReleases(config, registry, known));
       };
     }
 
-    private static void addReleases(LiveConfig config, MeterRegistry registry) {
+    private static void addReleases(LiveConfig config, MeterRegistry registry, Set<String> known) {
       for (String namespace : config.release().numbers().keySet()) {
+        if (!known.add(namespace)) {
+          continue;
+        }
         Gauge.builder(
                 "cairn.config.release",
                 () -> config.release().numbers().getOrDefault(namespace, 0L))

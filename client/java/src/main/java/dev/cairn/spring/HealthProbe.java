@@ -6,8 +6,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import org.apache.commons.logging.Log;
 import org.springframework.context.ApplicationContext;
 import org.springframework.util.ReflectionUtils;
+import org.springframework.util.StringUtils;
 
 /**
  * Asks the actuator for the application's health, on a thread of its own. It uses reflection,
@@ -22,15 +24,20 @@ final class HealthProbe implements AutoCloseable {
 
   private final ApplicationContext context;
   private final Duration interval;
+  private final String group;
+  private final Log log;
   private final Semaphore due = new Semaphore(0);
   private final Thread thread = new Thread(this::run, "cairn-health");
   private volatile String problem;
   private volatile Long askedAt; // null between two questions
+  private boolean hasAnswered;
 
   /** Does nothing without the actuator, or with an interval of zero. */
-  HealthProbe(ApplicationContext context, Duration interval) {
+  HealthProbe(ApplicationContext context, Duration interval, String group, Log log) {
     this.context = context;
     this.interval = interval;
+    this.group = group;
+    this.log = log;
     thread.setDaemon(true);
     if (context.containsBean(BEAN) && interval.compareTo(Duration.ZERO) > 0) {
       thread.start();
@@ -60,8 +67,15 @@ final class HealthProbe implements AutoCloseable {
       Thread.sleep(1000);
       while (!thread.isInterrupted()) {
         askedAt = System.nanoTime();
-        problem = ask();
+        String found = ask();
         askedAt = null;
+        if (found != null && !found.equals(problem)) {
+          log.warn(
+              "Rollouts count this application as unhealthy, because "
+                  + found
+                  + ". If that is usual here, set cairn.health-group, or cairn.health-interval=0.");
+        }
+        problem = found;
         due.tryAcquire(interval.toMillis(), TimeUnit.MILLISECONDS);
         due.drainPermits();
       }
@@ -73,7 +87,18 @@ final class HealthProbe implements AutoCloseable {
   /** Leaves out the details, because they may quote a secret. */
   private String ask() {
     try {
-      Object health = call(context.getBean(BEAN), "health");
+      Object endpoint = context.getBean(BEAN);
+      String[] path = StringUtils.hasText(group) ? new String[] {group} : new String[0];
+      Method forPath =
+          ReflectionUtils.findMethod(endpoint.getClass(), "healthForPath", String[].class);
+      Object health =
+          path.length == 0
+              ? call(endpoint, "health")
+              : Setters.call(forPath, endpoint, (Object) path);
+      hasAnswered = true;
+      if (health == null) {
+        return "the actuator has no health group " + group;
+      }
       if (!isFailing(health)) {
         return null;
       }
@@ -89,7 +114,8 @@ final class HealthProbe implements AutoCloseable {
           + call(health, "getStatus")
           + (parts.isEmpty() ? "" : ": " + String.join(", ", parts));
     } catch (RuntimeException | LinkageError | AssertionError | StackOverflowError error) {
-      return "the health check throws " + error.getClass().getName();
+      // An indicator that needs the current request always throws on this thread.
+      return hasAnswered ? "the health check throws " + error.getClass().getName() : null;
     }
   }
 

@@ -33,7 +33,7 @@ final class LiveConfig {
   private final SeenSecrets secrets = new SeenSecrets();
   private final List<Runnable> releaseListeners = new CopyOnWriteArrayList<>();
   private volatile boolean isFromCache;
-  private volatile RestartKeys restartKeys; // null until the application is ready
+  private final RestartKeys restartKeys = new RestartKeys();
 
   // The starting thread hands these fields over to the applying thread.
   private Release accepted = Release.NONE;
@@ -81,7 +81,7 @@ final class LiveConfig {
   }
 
   Set<String> restartKeys() {
-    return restartKeys == null ? Set.of() : restartKeys.keys();
+    return restartKeys.keys();
   }
 
   SeenSecrets secrets() {
@@ -184,6 +184,12 @@ final class LiveConfig {
     }
   }
 
+  /** Spring calls this after the conditions, and before the other beans. */
+  BeanWatch watchBeans(ConfigurableApplicationContext context) {
+    restartKeys.onFirstBean(shown.get().reads());
+    return new BeanWatch(context, this::release);
+  }
+
   void checkAtStart(ConfigurableApplicationContext context) {
     try {
       Applier.runChecks(context, context.getEnvironment());
@@ -210,8 +216,9 @@ final class LiveConfig {
         followAs(registered, earlier);
       }
     }
-    restartKeys = new RestartKeys(shown.get().reads());
-    HealthProbe health = new HealthProbe(context, settings.healthInterval());
+    restartKeys.onReady(shown.get().reads(), () -> AnnotationKeys.of(context.getBeanFactory()));
+    HealthProbe health =
+        new HealthProbe(context, settings.healthInterval(), settings.healthGroup(), log);
     condition = new ConditionWatch(shown::get, restartKeys, health, secrets, follower.reporter());
     Applier applier = new Applier(context, shown, restartKeys, log);
     applying = new Thread(() -> applyAll(applier), "cairn-apply");
@@ -265,7 +272,10 @@ final class LiveConfig {
   }
 
   private void reject(Release release, Release running, String reason) {
-    follower.reporter().reject(release, running, reason, !secrets.mayBeIn(reason));
+    // The member's error can quote a secret item that the starter has never seen.
+    boolean hasNoSecret =
+        release.error() == null ? !secrets.mayBeIn(reason) : release.secrets().isEmpty();
+    follower.reporter().reject(release, running, reason, hasNoSecret);
   }
 
   /**

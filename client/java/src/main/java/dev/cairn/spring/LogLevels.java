@@ -22,6 +22,10 @@ final class LogLevels {
     originals.put(LoggingSystem.ROOT_LOGGER_NAME, LogLevel.INFO);
   }
 
+  static boolean isLevel(String key) {
+    return key.startsWith("logging.level.");
+  }
+
   void plan(Change change, Plan plan) {
     LoggingSystem system = context.getBeanProvider(LoggingSystem.class).getIfUnique();
     Map<String, LogLevel> before = levelsOf(change.before);

@@ -1,10 +1,12 @@
 package dev.cairn.spring;
 
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 
 /**
  * Knows the properties of which the application still uses an earlier value. A key leaves when a
@@ -16,25 +18,41 @@ final class RestartKeys {
 
   private final Map<String, InUse> stale = new TreeMap<>();
 
-  /** In their uniform form. */
-  private final Set<String> readOnlyAtStart;
+  // Both hold keys in their uniform form.
+  private final Set<String> fixedAtStart = new HashSet<>();
+  private final Set<String> readOnlyAtStart = new HashSet<>();
 
-  RestartKeys(ReadKeys ofStart) {
-    readOnlyAtStart = ofStart.take();
+  private Supplier<Set<String>> unreadAnnotations = Set::of;
+
+  /** What is read before the first bean exists, as by a condition, has shaped the application. */
+  synchronized void onFirstBean(ReadKeys reads) {
+    fixedAtStart.addAll(reads.take());
+  }
+
+  /** The annotations are read with the first release, so that they do not slow the start. */
+  synchronized void onReady(ReadKeys reads, Supplier<Set<String>> annotationKeys) {
+    readOnlyAtStart.addAll(reads.take());
+    unreadAnnotations = annotationKeys;
   }
 
   /**
-   * {@code bound} keys could not be given to their beans. No bean binds the {@code unbound} ones.
+   * {@code stuck} keys could not be given to their beans. No bean binds the {@code unbound} ones.
    */
-  synchronized void add(Change change, Set<String> bound, Set<String> unbound) {
+  synchronized void add(Change change, Set<String> stuck, Set<String> unbound) {
+    unreadAnnotations.get().forEach(key -> fixedAtStart.add(ReadKeys.uniform(key)));
+    unreadAnnotations = Set::of;
+    Set<String> certain = new HashSet<>(stuck);
+    change.keys().stream()
+        .filter(key -> !LogLevels.isLevel(key) && fixedAtStart.contains(ReadKeys.uniform(key)))
+        .forEach(certain::add);
     ReadKeys.ignoring(
         () -> {
           for (String key : unbound) {
-            if (readOnlyAtStart.contains(ReadKeys.uniform(key))) {
+            if (wasReadOnlyAtStart(key)) {
               stale.putIfAbsent(key, new InUse(change.before.valueOf(key), true));
             }
           }
-          for (String key : bound) {
+          for (String key : certain) {
             InUse earlier = stale.get(key);
             stale.put(
                 key,
@@ -53,13 +71,18 @@ final class RestartKeys {
     readOnlyAtStart.removeAll(reads.take());
     stale
         .entrySet()
-        .removeIf(
-            each ->
-                each.getValue().presumed()
-                    && !readOnlyAtStart.contains(ReadKeys.uniform(each.getKey())));
+        .removeIf(each -> each.getValue().presumed() && !wasReadOnlyAtStart(each.getKey()));
   }
 
   synchronized Set<String> keys() {
     return new TreeSet<>(stale.keySet());
+  }
+
+  /** A new entry of a map or a list was never read, but the map or the list was. */
+  private boolean wasReadOnlyAtStart(String key) {
+    String name = ReadKeys.uniform(key);
+    int parent = Math.max(name.lastIndexOf('.'), name.lastIndexOf('['));
+    return readOnlyAtStart.contains(name)
+        || (parent > 0 && readOnlyAtStart.contains(name.substring(0, parent)));
   }
 }

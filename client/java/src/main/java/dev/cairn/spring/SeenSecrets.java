@@ -50,6 +50,7 @@ final class SeenSecrets {
   boolean isIn(String key, Object value) {
     String text = String.valueOf(value);
     return (key != null && keys.contains(ReadKeys.uniform(key)))
+        || values.stream().flatMap(SeenSecrets::elementsOf).anyMatch(text::equals)
         || values.stream()
             .anyMatch(each -> each.length() < 4 ? text.equals(each) : text.contains(each));
   }
@@ -68,6 +69,11 @@ final class SeenSecrets {
             .anyMatch(form -> sharesPiece(lower, form.toLowerCase(Locale.ROOT)));
   }
 
+  /** Spring splits a secret that is bound to a list. */
+  private static Stream<String> elementsOf(String secret) {
+    return Stream.of(secret.split("[,;]")).map(String::strip).filter(each -> !each.isEmpty());
+  }
+
   /** Base64 has three forms, by the length of what precedes the secret. */
   private static Stream<String> formsOf(String secret) {
     byte[] bytes = secret.getBytes(StandardCharsets.UTF_8);
@@ -80,8 +86,7 @@ final class SeenSecrets {
                         .encodeToString(
                             Arrays.copyOfRange(
                                 bytes, skipped, bytes.length - (bytes.length - skipped) % 3)));
-    Stream<String> elements =
-        Stream.of(secret.split("[,;]")).map(String::strip).filter(each -> each.length() >= 3);
+    Stream<String> elements = elementsOf(secret).filter(each -> each.length() >= 3);
     return Stream.of(
             Stream.of(secret, URLEncoder.encode(secret, StandardCharsets.UTF_8)), elements, encoded)
         .flatMap(forms -> forms);

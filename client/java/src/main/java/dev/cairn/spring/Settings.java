@@ -35,7 +35,8 @@ record Settings(
     String key,
     String cacheFile,
     @DefaultValue("5s") Duration timeout,
-    @DefaultValue("10s") Duration healthInterval) {
+    @DefaultValue("10s") Duration healthInterval,
+    String healthGroup) {
   Settings {
     labels = labels == null ? Map.of() : new TreeMap<>(labels);
     urls = urls.stream().map(url -> url.strip().replaceAll("/+$", "")).toList();

@@ -106,16 +106,18 @@ record ValueFields(ConfigurableListableBeanFactory beans) {
     if (!converts(after, place) && converts(before, place)) {
       throw new IllegalArgumentException(problemAt(place, after));
     }
-    if (beans.getMergedBeanDefinition(bean).isSingleton()) {
+    // A lazy bean that does not exist yet will get the new value.
+    if (beans.containsSingleton(bean)) {
       plan.needsRestart(keysOf(place));
     }
   }
 
   private static List<String> keysOf(TypeDescriptor place) {
-    return KEY.matcher(place.getAnnotation(Value.class).value())
-        .results()
-        .map(match -> match.group(1))
-        .toList();
+    return keysIn(place.getAnnotation(Value.class).value());
+  }
+
+  static List<String> keysIn(String text) {
+    return KEY.matcher(text).results().map(match -> match.group(1)).toList();
   }
 
   private static String problemAt(TypeDescriptor place, String text) {
