@@ -199,6 +199,10 @@ insecure-listen: false
 # The certificate that this member shows to an issuer that asks for one, and its key.
 # issuer-cert-file:
 # issuer-key-file:
+# The Prometheus that rollouts may query (docs/rollout-metrics.md), its authorities, and its Authorization header.
+# prometheus-url:
+# prometheus-ca-file:
+# prometheus-authorization-file:
 # Where audit events go: off, log, or a file that also gets every write. With audit-reads, the file also gets every read.
 # audit-log: log
 # audit-reads: false

@@ -582,6 +582,10 @@ paths:
           in: query
           description: "Lists rejecting clients first, and counts all. It needs a namespace."
           schema: {type: boolean}
+        - name: only_needing_restart
+          in: query
+          description: "Only clients that need a restart, also those of children that inherit from the namespace."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -1420,6 +1424,33 @@ components:
       type: object
       properties:
         selectors: {type: array, items: {$ref: '#/components/schemas/RolloutSelector'}, description: "Clients that any of these selects. At least 1, at most 16."}
+    RolloutMetric:
+      type: object
+      properties:
+        name: {type: string, description: "Unique within the plan. 1 to 64 letters, digits and any of _-."}
+        query: {type: string, description: "PromQL that gives one number. Up to 4 KiB."}
+        max: {type: number, format: double, description: "A higher value breaks the limit. Set this or `min`."}
+        min: {type: number, format: double, description: "A lower value breaks the limit."}
+        forS: {type: integer, minimum: 0, description: "The rollout aborts when the time beyond the limit adds up to this in one step. 0 = twice the query's longest range, and at least two minutes."}
+    RolloutMetricState:
+      type: object
+      properties:
+        name: {type: string}
+        value: {type: number, format: double, description: "The latest value. Not set = there is no fresh one, and `problem` says why."}
+        problem: {type: string}
+        before: {type: number, format: double, description: "The value at the start of the rollout."}
+        knowsBefore: {type: boolean, description: "Prometheus has answered the question for `before`, with or without a value."}
+        wasWithin: {type: boolean, description: "The metric has been within its limit at the start of the rollout, or since."}
+        beyondMs: {type: string, format: uint64, description: "The time beyond the limit in this step that counts toward `forS`."}
+        points:
+          type: array
+          description: "Up to 64 answers of Prometheus, the oldest first."
+          items:
+            type: object
+            properties:
+              atS: {type: integer, minimum: 0, description: "Seconds since the start of the rollout."}
+              step: {type: integer, minimum: 0, description: "Counted from 0."}
+              value: {type: number, format: double, description: "Not set = there was no value."}
     RolloutGuard:
       type: object
       properties:
@@ -1437,6 +1468,7 @@ components:
         lostLimitIsImplied: {type: boolean, description: "Set by the member: the limit on lost clients aborts only for lasting harm."}
         unhealthyLimitIsImplied: {type: boolean, description: "The same for unhealthy instances."}
         namesCanaries: {type: boolean, description: "Set by the member: the leader names the clients of a percentage by count."}
+        metrics: {type: array, items: {$ref: '#/components/schemas/RolloutMetric'}, description: "Up to five. They need `bakeS`, and the setting --prometheus-url on each member."}
     RolloutPlan:
       type: object
       properties:
@@ -1481,6 +1513,7 @@ components:
         fetchers: {$ref: '#/components/schemas/RolloutFetchers'}
         canaries: {type: array, items: {$ref: '#/components/schemas/RolloutCanary'}, description: "Up to 20 clients that have the target before the last step."}
         deadlineInS: {type: integer, minimum: 0, description: "The time until the step's deadline, if it has one at present."}
+        metrics: {type: array, items: {$ref: '#/components/schemas/RolloutMetricState'}, description: "One for each metric of the guard, once the leader has asked."}
     RolloutCanary:
       type: object
       properties:
@@ -1540,6 +1573,7 @@ components:
         runId: {type: string}
         needsRestart: {type: boolean, description: "The program has accepted it, but uses it only after a restart."}
         unhealthy: {type: boolean, description: "The program does not work at present. Repeat the last report whenever that changes."}
+        reasonHasNoSecret: {type: boolean, description: "The client has made sure that `reason` quotes no secret. Members then show it to all readers."}
     ReportConfigResponse:
       type: object
       properties:
@@ -1553,6 +1587,7 @@ components:
         revealReasons: {type: boolean, description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."}
         worstFirst: {type: boolean, description: "Lists rejecting clients first, and counts all. It needs a namespace."}
         after: {$ref: '#/components/schemas/ConfigClientInfo'}
+        onlyNeedingRestart: {type: boolean, description: "Only clients that need a restart, also those of children that inherit from the namespace."}
     ConfigClientInfo:
       type: object
       properties:
@@ -1623,7 +1658,7 @@ components:
     RolloutWait:
       type: string
       description: "Why a rollout with `bakeS` does not advance at present."
-      enum: [ROLLOUT_WAIT_UNSPECIFIED, ROLLOUT_WAIT_PAUSED, ROLLOUT_WAIT_NO_CLIENT, ROLLOUT_WAIT_NOT_APPLIED, ROLLOUT_WAIT_MEMBER, ROLLOUT_WAIT_DEPARTURE, ROLLOUT_WAIT_GUARD, ROLLOUT_WAIT_EVIDENCE]
+      enum: [ROLLOUT_WAIT_UNSPECIFIED, ROLLOUT_WAIT_PAUSED, ROLLOUT_WAIT_NO_CLIENT, ROLLOUT_WAIT_NOT_APPLIED, ROLLOUT_WAIT_MEMBER, ROLLOUT_WAIT_DEPARTURE, ROLLOUT_WAIT_GUARD, ROLLOUT_WAIT_EVIDENCE, ROLLOUT_WAIT_METRIC]
     ConfigClientState:
       type: string
       enum: [CONFIG_CLIENT_STATE_UNSPECIFIED, CONFIG_CLIENT_STATE_APPLIED, CONFIG_CLIENT_STATE_REJECTED]

@@ -58,14 +58,22 @@ def test_each_ip_address_is_an_endpoint_once_however_it_is_written(root, connect
 
 
 def test_the_setting_port_chooses_a_port_by_name(root, connect, name):
-    register(root, name, "a", 0, ports=[{"name": "http", "number": 1}, {"name": "grpc", "number": 2}])
+    register(root, name, "a", 0, ports=[{"name": "http", "number": 1}, {"name": "admin", "number": 2}])
     register(root, name, "b", 3)
     stream = connect()
     assert ports(stream.ask(EDS, [name])[0]) == [1, 3]
-    configure(root, name, port="grpc")
+    configure(root, name, port="admin")
     assert ports(stream.receive(EDS)[0]) == [2]
     configure(root, name, port=None)
     assert ports(stream.receive(EDS)[0]) == [1, 3]
+
+
+def test_a_grpc_client_gets_the_port_named_grpc_unless_the_setting_names_another(root, connect, name):
+    register(root, name, "a", 0, ports=[{"name": "http", "number": 1}, {"name": "grpc", "number": 2}])
+    stream = connect()
+    assert ports(stream.ask(EDS, [name])[0]) == [2]
+    configure(root, name, port="http")
+    assert ports(stream.receive(EDS)[0]) == [1]
 
 
 def test_the_setting_hash_header_changes_the_route(root, connect, name):

@@ -26,7 +26,7 @@ constexpr size_t kMostAnswerBytes = 256 << 10;
 absl::StatusOr<std::string> ContentOfSetting(const char* setting, const std::string& path) {
   if (path.empty()) return "";
   const FileContent file = ReadWholeFile(path);
-  const std::string text(absl::StripAsciiWhitespace(SavedAscii(file.bytes)));
+  std::string text(absl::StripAsciiWhitespace(SavedAscii(file.bytes)));
   if (file.error == 0 && !text.empty()) return text;
   return absl::UnavailableError(
       file.error == 0
@@ -37,7 +37,7 @@ absl::StatusOr<std::string> ContentOfSetting(const char* setting, const std::str
 absl::StatusOr<std::string> HeadersOfQuery(const std::string& authorization_file) {
   const absl::StatusOr<std::string> login =
       ContentOfSetting("--prometheus-authorization-file", authorization_file);
-  if (!login.ok()) return login;
+  if (!login.ok()) return login.status();
   if (!std::ranges::all_of(*login, absl::ascii_isprint))
     return absl::UnavailableError("the member's --prometheus-authorization-file must hold one line");
   return absl::StrCat("Accept: application/json\r\n",

@@ -67,7 +67,10 @@ void RolloutDesk::Look() {
     std::optional<internal::ConfigTotals> totals = Count(rollout);
     // The leader's notes and its own totals take turns, so that it too writes only one entry a second.
     const bool takes_turns = LedTerm() != 0 && rollout.guard.names_canaries();
-    if (totals.has_value() && !takes_turns) Propose(rollout, *std::exchange(totals, std::nullopt));
+    if (totals.has_value() && !takes_turns) {
+      Propose(rollout, *std::move(totals));
+      totals.reset();
+    }
     if (LedTerm() == 0) continue;
     Led& led = Lead(rollout);
     led.owes_totals = Judge(rollout, led) && totals.has_value();

@@ -239,7 +239,7 @@ void RolloutPilot::RestartClock(absl::Duration baked) {
   baked_ = baked;
   was_baking_ = false;
   unbaked_at_ = watched_;
-  baked_since_ = *last_look_;
+  baked_since_ = last_look_.value_or(baked_since_);
   settled_at_ = watched_ + kTimeToSettle;
 }
 

@@ -226,7 +226,7 @@ class RolloutRuns::Tally {
     departure.set_client(client);
     departure.set_run(hash);
     if (record.may_be_named && HasRoom(totals_.departures(), kIdsKept)) departure.set_id(record.id);
-    if (names_canaries_) {
+    if (names_canaries_ && run.ended_at.has_value()) {
       departure.set_group(record.group);
       departure.set_attempt(run.attempt);
       const absl::Duration healthy = std::max(run.HealthyOnTargetFor(*run.ended_at), absl::ZeroDuration());
