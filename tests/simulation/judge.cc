@@ -8,6 +8,13 @@
 #include "common/check.h"
 
 namespace cairn::sim {
+namespace {
+
+uint64_t digest_of_seed = 0;
+
+}  // namespace
+
+void AddToDigest(uint64_t seen) { digest_of_seed = (digest_of_seed ^ seen) * 0x9e3779b97f4a7c15 + 1; }
 
 std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& scheduler, Network& network,
                                                   Dice& dice, int times_slower) {
@@ -34,14 +41,17 @@ std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& sched
   return members;
 }
 
-bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds) {
+bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds, bool prints_digests) {
   constexpr size_t kExplainedMisses = 3;
   bool holds = true;
   for (const JudgeRow& row : rows) {
     std::vector<uint64_t> missed;
     std::string details;
     for (uint64_t seed = first_seed; seed < first_seed + seeds; ++seed) {
+      digest_of_seed = 0;
       const std::string miss = row.run(seed);
+      if (prints_digests)
+        absl::StrAppend(&details, "\n    digest of ", seed, ": ", absl::Hex(digest_of_seed));
       if (miss.empty()) continue;
       missed.push_back(seed);
       if (missed.size() <= kExplainedMisses) absl::StrAppend(&details, "\n    seed ", seed, ": ", miss);

@@ -34,8 +34,11 @@ std::span<const JudgeRow> RolloutRows();
 std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& scheduler, Network& network,
                                                   Dice& dice, int times_slower = 1);
 
+// A world adds what callers see to the digest of its seed. A change that must keep the behaviour keeps it.
+void AddToDigest(uint64_t seen);
+
 // Prints the misses of each row with their seeds. Returns true if no row has too many.
-bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds);
+bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds, bool prints_digests);
 
 }  // namespace cairn::sim
 

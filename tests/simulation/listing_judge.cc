@@ -179,6 +179,39 @@ std::string LostMemberRemovesNone(uint64_t seed) {
   return MustHaveShown(world, 10);
 }
 
+// The clients of a lost member queue for the others, and return over three TTLs. Their siblings live, so only
+// the rule for crowds keeps them. With even seeds, the first ones give up after one heartbeat and queue
+// again.
+std::string CrowdReturns(uint64_t seed) {
+  constexpr absl::Duration kTtl = absl::Seconds(10);
+  constexpr size_t kBatch = 30;
+  ListingWorld world(seed, {.fewest = 2000, .most = 2000, .is_one_fleet = true, .period = kTtl});
+  const Service& service = world.services()[0];
+  const Instances crowd = Instances(service.instances).first(30 * kBatch);
+  const Instances dead = Instances(service.instances).last(5);
+  const auto get_through = [](Instances instances) {
+    Set(instances, Truth::kReachable);
+    for (Instance* instance : instances) instance->next_heartbeat = absl::ZeroDuration();
+  };
+  Set(crowd, Truth::kSilent);
+  Set(dead, Truth::kSilent);
+  world.LoseMember(absl::Seconds(3), /*may_freeze=*/false);
+  if (seed % 2 == 0) {
+    get_through(crowd.first(5 * kBatch));
+    world.Pass(absl::Milliseconds(300));
+    Set(crowd, Truth::kSilent);
+    world.Pass(kTtl - kSlack);
+  }
+  for (size_t back = 0; back < crowd.size(); back += kBatch) {
+    get_through(crowd.subspan(back, kBatch));
+    world.Pass(absl::Seconds(1));
+  }
+  if (service.fewest_listed + dead.size() < service.instances.size())
+    return Miss(service, absl::StrCat("callers saw only ", service.fewest_listed));
+  world.Pass(kTtl + kSlack);
+  return MustBeGone(service, dead);
+}
+
 // All siblings are silent, so the instance has no witness.
 std::string PlainFactsApply(uint64_t seed) {
   ListingWorld world(seed, {.fewest = 3});
@@ -228,6 +261,7 @@ const JudgeRow kRows[] = {
      }},
     {"One member cannot reach instances. Only dead ones leave, and doctor names it.", BlindMemberRemovesNone},
     {"A member is killed, frozen or restarted. No live instance leaves.", LostMemberRemovesNone},
+    {"A member is lost, and a crowd returns over three TTLs. Only dead instances leave.", CrowdReturns},
     {"A deregistration, a drain, a reported state or a closed port applies without a wait.", PlainFactsApply},
 };
 

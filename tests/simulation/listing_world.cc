@@ -84,7 +84,7 @@ ListingWorld::Service& ListingWorld::AddService(Kind kind) {
   services_.push_back({.name = absl::StrCat("s", services_.size()), .kind = kind});
   Service& service = services_.back();
   service.period = absl::Seconds(5 + dice_.Below(56));
-  if (wishes_.is_one_fleet) service.period = services_[0].period;
+  if (wishes_.is_one_fleet) service.period = wishes_.period.value_or(services_[0].period);
   service.has_one_ttl = wishes_.is_one_fleet || dice_.Chance(0.7);
   service.lacks_route = dice_.Chance(0.3);
   if (kind != Kind::kChecked) return service;
@@ -186,9 +186,11 @@ void ListingWorld::ReadLists() {
     registry().Visit(scope, [&](const v1::Instance& shown) {
       if (shown.state() != v1::INSTANCE_STATE_PASSING) return true;
       instances_[std::stoul(shown.id())].is_listed = true;
+      AddToDigest(std::stoul(shown.id()));
       ++listed;
       return true;
     });
+    AddToDigest(static_cast<uint64_t>(absl::ToInt64Milliseconds(scheduler_.now())));
     service.fewest_listed = std::min(service.fewest_listed, listed);
   }
 }
@@ -203,9 +205,9 @@ void ListingWorld::Kill(size_t member, bool silent) {
   members_[member]->Crash(silent);
 }
 
-void ListingWorld::LoseMember(absl::Duration time) {
+void ListingWorld::LoseMember(absl::Duration time, bool may_freeze) {
   const size_t member = (asked_ + 1 + dice_.Below(2)) % members_.size();
-  const bool freezes = dice_.Below(3) == 0;
+  const bool freezes = dice_.Below(3) == 0 && may_freeze;
   freezes ? members_[member]->Pause() : Kill(member, /*silent=*/dice_.Chance(0.5));
   Pass(time);
   freezes ? members_[member]->Resume() : Start(member);

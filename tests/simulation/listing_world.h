@@ -43,9 +43,10 @@ class ListingWorld {
   struct Wishes {         // The seed decides the rest.
     uint64_t fewest = 1;  // instances of the first service
     uint64_t most = 100;
-    std::optional<Kind> kind = {};  // of the first service
-    bool is_one_fleet = false;      // at least 20 instances, all with the same TTL
-    double renews_after = 1.0 / 3;  // of a TTL
+    std::optional<Kind> kind = {};              // of the first service
+    bool is_one_fleet = false;                  // at least 20 instances, all with the same TTL
+    std::optional<absl::Duration> period = {};  // of that fleet
+    double renews_after = 1.0 / 3;              // of a TTL
   };
 
   ListingWorld(uint64_t seed, const Wishes& wishes);
@@ -61,7 +62,7 @@ class ListingWorld {
   Service& AddService(Kind kind);
   Instance& AddInstance(Service& service, const std::string& address = "");
   // Kills, freezes or restarts a member for so long.
-  void LoseMember(absl::Duration time);
+  void LoseMember(absl::Duration time, bool may_freeze = true);
   void BlindMember() { blind_ = dice_.Below(members_.size()); }
   // True if only the blind member reports that it cannot reach instances, or if it checks none.
   bool NamesBlindMember() const;

@@ -32,6 +32,7 @@ struct Arguments {
   double seconds = 20;
   std::vector<std::string> without;
   std::string judge, row;
+  bool digests = false;
   bool verbose = false;
   bool shrink = false;
   bool check_determinism = false;
@@ -301,6 +302,9 @@ int Main(int argc, char** argv) {
                  "Scores an automatic decision, and prints the misses of each row")
       ->check(CLI::IsMember({"listing", "rollout", "room"}));
   app.add_option("--row", arguments.row, "Only the judge's rows that contain this text")->needs("--judge");
+  app.add_flag("--digests", arguments.digests,
+               "Print a digest of what callers saw in each seed of the listing")
+      ->needs("--judge");
   app.add_flag("--verbose", arguments.verbose, "Lines for each seed");
   app.add_flag("--shrink", arguments.shrink, "Makes the failing run of --seed smaller");
   app.add_flag("--check-determinism", arguments.check_determinism,
@@ -337,7 +341,8 @@ int Main(int argc, char** argv) {
     for (const JudgeRow& row : rows()) {
       if (row.demand.find(arguments.row) != std::string::npos) chosen.push_back(row);
     }
-    return !chosen.empty() && RunJudge(chosen, arguments.run.seed, arguments.seeds) ? 0 : 1;
+    return !chosen.empty() && RunJudge(chosen, arguments.run.seed, arguments.seeds, arguments.digests) ? 0
+                                                                                                       : 1;
   }
   if (arguments.shrink) return ShrinkFailure(arguments.run);
   if (arguments.no_system_calls) return RunWithoutSystemCalls(arguments);
