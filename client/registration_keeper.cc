@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "client/backoff.h"
 #include "common/absl_view.h"
 #include "common/utf8.h"
@@ -68,6 +69,13 @@ std::string PlainNote(std::string_view note) {
 
 }  // namespace
 
+std::string DefaultInstanceId(const v1::Instance& instance) {
+  if (instance.ports().empty()) return instance.address();
+  const bool is_ipv6 = absl::StrContains(instance.address(), ':');
+  return absl::StrCat(is_ipv6 ? "[" : "", instance.address(), is_ipv6 ? "]:" : ":",
+                      instance.ports(0).number());
+}
+
 RegistrationKeeper::RegistrationKeeper(RegistryClient& registry, Callbacks callbacks)
     : registry_(registry), callbacks_(std::move(callbacks)), thread_([this] { Run(); }) {}
 
@@ -81,6 +89,7 @@ RegistrationKeeper::~RegistrationKeeper() {
 }
 
 void RegistrationKeeper::Keep(v1::Instance instance, bool resume) {
+  if (instance.id().empty()) instance.set_id(DefaultInstanceId(instance));
   const std::lock_guard lock(mutex_);
   Entry& entry = entries_[Name(instance.namespace_(), instance.service(), instance.id())];
   entry.instance = std::move(instance);
@@ -240,6 +249,7 @@ bool RegistrationKeeper::RegisterSome(std::unique_lock<std::mutex>& lock) {
       trouble = result;
       continue;
     }
+    std::string warning;
     if (!result.ok()) {
       entries_.erase(batch.names[i]);
       changed_.notify_all();
@@ -248,8 +258,15 @@ bool RegistrationKeeper::RegisterSome(std::unique_lock<std::mutex>& lock) {
       entry->generation = response->results(i).generation();
       entry->ttl = absl::Seconds(response->results(i).ttl_s());
       entry->due = entry->to_be_told ? absl::ZeroDuration() : DueAfter(*entry, asked);
+      if (response->results(i).has_warning() && response->results(i).warning() != entry->warning)
+        warning = entry->warning = response->results(i).warning();
     }
     lock.unlock();
+    if (!warning.empty() && callbacks_.on_warning) {
+      callbacks_.on_warning(request.instances(i), warning);
+    } else if (!warning.empty() && callbacks_.on_trouble) {
+      callbacks_.on_trouble(absl::AlreadyExistsError(warning));
+    }
     if (result.ok() && callbacks_.on_registered) {
       callbacks_.on_registered(request.instances(i), response->results(i));
     } else if (!result.ok() && callbacks_.on_refused) {

@@ -36,6 +36,9 @@
 
 namespace cairn::client {
 
+// HOST:PORT of the instance's first port. RegistrationKeeper::Keep() uses it for an instance without an id.
+std::string DefaultInstanceId(const v1::Instance& instance);
+
 class RegistrationKeeper {
  public:
   // Each may be unset.
@@ -48,6 +51,9 @@ class RegistrationKeeper {
     std::function<void(const absl::Status&)> on_trouble = nullptr;
     // While it returns false, the keeper sends nothing, so the TTLs run out. It must not call the keeper.
     std::function<bool()> is_alive = nullptr;
+    // It is registered, but something is wrong, such as another program with its id. Each text comes once. If
+    // this is unset, `on_trouble` gets the text.
+    std::function<void(const v1::Instance&, const std::string&)> on_warning = nullptr;
   };
 
   RegistrationKeeper(RegistryClient& registry, Callbacks callbacks);
@@ -82,6 +88,7 @@ class RegistrationKeeper {
     absl::Duration ttl;
     absl::Duration due;  // of the next heartbeat, by the steady clock
     std::string note;
+    std::string warning;      // the last one that was passed on
     bool to_be_told = false;  // its state has been set since the last heartbeat
     // A member refuses a whole message for one missing right. Its entries then go alone until they succeed.
     bool alone = false;

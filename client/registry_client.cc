@@ -79,6 +79,15 @@ absl::StatusOr<v1::ListInstancesResponse> RegistryClient::ListInstances(
   return Call(CallKind::kRead, &v1::Registry::Stub::ListInstances, request);
 }
 
+absl::StatusOr<v1::ServiceHistoryResponse> RegistryClient::History(const v1::ServiceHistoryRequest& request) {
+  return Call(CallKind::kRead, &v1::Registry::Stub::History, request);
+}
+
+absl::StatusOr<v1::InspectInstanceResponse> RegistryClient::Inspect(
+    const v1::InspectInstanceRequest& request) {
+  return Call(CallKind::kRead, &v1::Registry::Stub::Inspect, request);
+}
+
 absl::StatusOr<v1::SubscribersResponse> RegistryClient::Subscribers(const v1::SubscribersRequest& request) {
   return Call(CallKind::kRead, &v1::Registry::Stub::Subscribers, request);
 }

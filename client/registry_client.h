@@ -47,6 +47,8 @@ class RegistryClient {
   absl::StatusOr<v1::ListServicesResponse> ListServices(const v1::ListServicesRequest& request);
   absl::StatusOr<v1::ListInstancesResponse> ListInstances(const v1::ListInstancesRequest& request);
   absl::StatusOr<v1::SubscribersResponse> Subscribers(const v1::SubscribersRequest& request);
+  absl::StatusOr<v1::ServiceHistoryResponse> History(const v1::ServiceHistoryRequest& request);
+  absl::StatusOr<v1::InspectInstanceResponse> Inspect(const v1::InspectInstanceRequest& request);
 
   Client& client() { return client_; }
 

@@ -21,14 +21,24 @@ CheckTargets::Options CheckTargetsOf(const Options& options) {
   return targets;
 }
 
-RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& targets, MemberKernel& kernel,
-                                  Random& random) {
+int64_t WallClockMs() { return absl::ToUnixMillis(absl::Now()); }
+
+RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& targets,
+                                  const Frontend::Dependencies& member, LogLimiter& conflict_lines) {
+  MemberKernel& kernel = member.kernel;
   RegistryOptions registry;
   registry.allow_checks = [&targets, &kernel](const cairn::v1::Instance& instance) {
     return targets.Check(instance, kernel.store().level() >= storage::Level::kClientHabits);
   };
   registry.election_timeout = options.election_timeout;
-  registry.pick_seed = random.Next();
+  registry.pick_seed = member.random.Next();
+  registry.wall_clock_ms = WallClockMs;
+  registry.on_conflict = [&kernel, &log = member.log,
+                          &conflict_lines](const IdConflicts::Conflict& conflict) {
+    if (!conflict_lines.Allow(kernel.loop().Now())) return;
+    log.Warn("give each program its own instance id",
+             {{"problem", conflict.Text()}, {"suppressed", conflict_lines.TakeSuppressed()}});
+  };
   return registry;
 }
 
@@ -61,7 +71,7 @@ ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, const Registry
     log.Info("a configuration was deleted",
              {{"namespace", deleted.name_space}, {"release", deleted.release}, {"author", deleted.author}});
   };
-  config.wall_clock_ms = [] { return absl::ToUnixMillis(absl::Now()); };
+  config.wall_clock_ms = WallClockMs;
   return config;
 }
 
@@ -105,6 +115,19 @@ v1::Finding JudgeBlindMember(const std::string& name, raft::NodeId id, size_t ch
   return finding;
 }
 
+void AddIdConflicts(const IdConflicts& conflicts, const Visible& visible, absl::Duration now,
+                    v1::DiagnoseResponse* out) {
+  int left = 10;
+  for (const IdConflicts::Conflict* conflict : conflicts.All(now)) {
+    if (!visible.Service(conflict->name.name_space, conflict->name.service) || left-- <= 0) continue;
+    v1::Finding& finding = *out->add_findings();
+    finding.set_severity(v1::Finding::WARNING);
+    finding.set_check("instance-id");
+    finding.set_text(conflict->Text());
+    finding.set_next_step("give each program its own id, or none: it then defaults to the address and port");
+  }
+}
+
 v1::Finding JudgeStray(const std::string& peer_url) {
   v1::Finding finding;
   finding.set_severity(v1::Finding::WARNING);
@@ -127,7 +150,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
       judge_files_(member.judge_files),
       check_targets_(CheckTargetsOf(options)),
       registry_(member.kernel, member.queries,
-                RegistryOptionsOf(options, check_targets_, member.kernel, member.random)),
+                RegistryOptionsOf(options, check_targets_, member, conflict_lines_)),
       prometheus_(PrometheusOf(options.prometheus, member.loop)),
       config_(member.kernel, member.queries,
               ConfigOptionsOf(member.secret_keys, registry_, &health_checks_, prometheus_, member.log)),
@@ -136,6 +159,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
                       .floor_is_explicit = options.health_floor_is_explicit,
                       .max_expiry_delay = options.max_expiry_delay},
                      {member.kernel, registry_, member.random, check_targets_, prober_}),
+      history_({member.kernel, registry_, *health_checks_.expiries(), member.log, WallClockMs}),
       member_names_(
           member.loop, check_targets_,
           [&kernel = member.kernel] { return kernel.store().level() >= storage::Level::kSafeDefaults; }),
@@ -148,6 +172,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
       context_{.options = options,
                .kernel = member.kernel,
                .registry = registry_,
+               .history = history_,
                .config = config_,
                .random = member.random,
                .log = member.log,
@@ -190,6 +215,8 @@ void Frontend::AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std:
   if (const std::optional<v1::Finding> files = judge_files_()) *out->add_findings() = *files;
   if (const size_t checks = health_checks_.stats().handed_over; checks > 0)
     *out->add_findings() = JudgeBlindMember(context_.options.name, context_.kernel.self(), checks);
+  AddIdConflicts(registry_.conflicts(), context_.kernel.VisibleTo(caller, internal::SERVICE_READ).Untracked(),
+                 context_.kernel.loop().Now(), out);
   const auto left = std::make_shared<size_t>(apis_.size() + 1);
   const std::function<void()> one_done = [left, done = std::move(done)] {
     if (--*left == 0) done();
@@ -205,6 +232,8 @@ void Frontend::AddMetrics(MetricFamilies* out) const {
   add_metrics_(out);
   access_.AddMetrics(out);
   AddRegistryMetrics(registry_.stats(), out);
+  out->Gauge("cairn_registry_history_bytes", "Memory that the history of services takes at this member.",
+             history_.bytes());
   AddConfigMetrics(config_.stats(), out);
   health_checks_.AddMetrics(out);
   for (const std::unique_ptr<Api>& api : apis_) api->AddMetrics(out);

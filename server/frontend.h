@@ -18,7 +18,9 @@
 #include "server/services/health/asio_prober.h"
 #include "server/services/health/health_service.h"
 #include "server/services/health/member_names.h"
+#include "server/services/history/service_history.h"
 #include "server/services/registry/registry_service.h"
+#include "server/telemetry/log_limiter.h"
 
 namespace cairn::server {
 
@@ -55,12 +57,14 @@ class Frontend {
   const std::function<void(MetricFamilies*)> add_metrics_;
   const std::function<std::vector<std::string>()> strays_;
   const std::function<std::optional<v1::Finding>()> judge_files_;
+  LogLimiter conflict_lines_;
   CheckTargets check_targets_;
   RegistryService registry_;
   std::optional<PrometheusClient> prometheus_;
   ConfigService config_;
   AsioProber prober_;
   HealthService health_checks_;
+  ServiceHistory history_;
   MemberNames member_names_;
   KeyFetcher key_fetcher_;
   AccessControl access_;

@@ -499,7 +499,6 @@ void Server::MakeNode() {
   options.client_urls = Strings(options_.advertise_client_urls);
   options.heartbeat_interval = options_.heartbeat_interval;
   options.election_timeout = options_.election_timeout;
-  options.max_expiry_delay = options_.max_expiry_delay;
   options.max_request_bytes = options_.max_request_bytes + kEnvelopeBytes;
   options.log_cut.entries = options_.snapshot_count;
   options.log_cut.keep_entries = std::min(options.log_cut.keep_entries, options_.snapshot_count);

@@ -198,11 +198,10 @@ absl::StatusOr<std::pair<std::string, std::string>> ParsePair(std::string_view t
 }
 
 absl::StatusOr<uint32_t> ParseSeconds(std::string_view text) {
-  const absl::StatusOr<absl::Duration> time = ParseTimeout(text);
-  if (!time.ok()) return time.status();
-  const int64_t seconds = absl::ToInt64Seconds(*time);
-  if (absl::Seconds(seconds) != *time || seconds > UINT32_MAX)
-    return Bad("time", text, "whole seconds, as in 30s");
+  const absl::Duration time = PeriodOrZero(text);
+  const int64_t seconds = absl::ToInt64Seconds(time);
+  if (seconds <= 0 || absl::Seconds(seconds) != time || time > absl::Hours(30 * 24))
+    return Bad("time", text, "whole seconds of up to 30 days, as in 30s, 72h or 7d");
   return static_cast<uint32_t>(seconds);
 }
 

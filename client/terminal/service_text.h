@@ -35,7 +35,7 @@ absl::Status ParseAddress(std::string_view text, v1::Instance* instance);
 std::string DefaultId(const v1::Instance& instance);
 // "KEY=VALUE"
 absl::StatusOr<std::pair<std::string, std::string>> ParsePair(std::string_view text);
-// Whole seconds: "30s", "2m".
+// Whole seconds of up to 30 days, the registry's longest time: "30s", "2m", "7d".
 absl::StatusOr<uint32_t> ParseSeconds(std::string_view text);
 
 Json ToJson(const v1::RegistryHeader& header);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "common/names/limits.h"
 
 namespace cairn::meaning {
@@ -40,6 +41,12 @@ uint32_t OwnGrpcPortOf(const v1::Instance& instance) {
   if (instance.ports_size() < 2 || HasProtocolAmong(instance.ports(0), {"grpc", "grpcs"})) return 0;
   const uint32_t named = PortNamed(instance, "grpc");
   return named == MainPortOf(instance) ? 0 : named;
+}
+
+std::string AddressWithPort(const std::string& address, uint32_t port) {
+  if (port == 0) return address;
+  return absl::StrContains(address, ':') ? absl::StrCat("[", address, "]:", port)
+                                         : absl::StrCat(address, ":", port);
 }
 
 bool IsMarkedSecure(const v1::Instance& instance) {

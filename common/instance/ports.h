@@ -22,6 +22,11 @@ inline constexpr char kSecureKey[] = "secure";
 inline uint32_t MainPortOf(const v1::Instance& instance) {
   return instance.ports().empty() ? 0 : instance.ports(0).number();
 }
+// Returns HOST, HOST:PORT or [IPV6]:PORT.
+std::string AddressWithPort(const std::string& address, uint32_t port);
+inline std::string AddressWithPort(const v1::Instance& instance) {
+  return AddressWithPort(instance.address(), MainPortOf(instance));
+}
 uint32_t PortNamed(const v1::Instance& instance, const std::string& name);
 uint32_t PortInMetadata(const v1::Instance& instance, const std::string& key);
 // The port that gRPC's clients use instead of the main port.

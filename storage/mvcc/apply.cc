@@ -23,6 +23,15 @@ Actor ActorOfCommand(const Command& command) {
   return {actor.member(), actor.user(), actor.credentials(), actor.fixed_token()};
 }
 
+void NameAuthor(const cairn::internal::Command& command, std::span<RevisionEvents> revisions) {
+  using Kind = ChangeAuthor::Kind;
+  const Kind kind = command.has_lease_expire() ? Kind::kExpiry
+                    : command.actor().member() ? Kind::kMember
+                                               : Kind::kClient;
+  const auto author = std::make_shared<const ChangeAuthor>(ChangeAuthor{kind, command.actor().user()});
+  for (RevisionEvents& revision : revisions) revision.author = author;
+}
+
 }  // namespace
 
 void StoreImpl::HashEffect(std::string_view bytes) {
@@ -86,6 +95,7 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
   std::string* body = ours ? &answer.result.body : nullptr;
   WriteTxn txn(applied_.revision);
   const uint64_t history_before = state_.keys.history_bytes();
+  const size_t revisions_before = outcome->events.size();
   const std::unique_ptr<TableCommand> table = IsTableCommand(command) ? ParseTableCommand(command) : nullptr;
   ClientError error = CheckAlarms(command, table.get());
   if (IsTableCommand(command)) {
@@ -98,6 +108,8 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
     if (error == ClientError::kOk) error = RunCommand(term, command, body, &txn, &answer, outcome);
   }
   EndTxn(&txn, outcome);
+  if (command.has_lease_expire() || (command.has_registry() && command.has_actor()))
+    NameAuthor(command, std::span(outcome->events).subspan(revisions_before));
   const uint64_t history = state_.keys.history_bytes() - history_before;
   if (history != 0 && command.has_actor() && !command.actor().user().empty())
     history_by_user_.Add(command.actor().user(), applied_.revision, history);

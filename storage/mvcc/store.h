@@ -86,11 +86,18 @@ class EventTail {
   std::array<bool, 2> has_ = {};
 };
 
+// Who has changed the registry. It is known only while the change is applied, and is never stored.
+struct ChangeAuthor {
+  enum class Kind : uint8_t { kClient, kMember, kExpiry } kind = Kind::kClient;
+  std::string user = {};
+};
+
 // All changes of one revision, in order.
 struct RevisionEvents {
   Revision revision;
   std::vector<Event> events;  // Read them with ForEach(), or the tail is missed.
   std::shared_ptr<const EventTail> tail = nullptr;
+  std::shared_ptr<const ChangeAuthor> author = nullptr;  // null for a client without a login, and for keys
 
   bool HasTail(Space space) const { return tail != nullptr && tail->has(space); }
   // `visit` must copy an event that it keeps. Returns false if the tail cannot be read.

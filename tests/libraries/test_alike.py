@@ -551,7 +551,7 @@ def test_the_program_of_the_readme_runs_and_deregisters_on_sigterm(one, reposito
         try:
             wanted = ("log level debug\n", "1 healthy\nnext request to 10.0.0.7:8080\n")
             wait_until(lambda: all(text in output.read_text() for text in wanted), PATIENCE, "the program's output")
-            assert [each.id for each in one.caller().Registry.Discover(service="web").instances] == ["web-1"]
+            assert [each.id for each in one.caller().Registry.Discover(service="web").instances] == ["10.0.0.7:8080"]
             publish(one.caller(), "acme/prod/web", {"log-level": "warn"})
             wait_until(lambda: "log level warn\n" in output.read_text(), PATIENCE, "the next release")
             program.terminate()

@@ -128,6 +128,8 @@ def a_revert_completes_while_requests_fail(day):
 
 
 def a_revert_completes_although_the_errors_show_only_after_its_start(day):
+    # A revert skips its steps while the clients are younger than a minute.
+    day.prometheus.await_series("count_over_time(http_requests_in_flight[5m]) > 5", 10)
     day.commit("fails", "--no-rollout")
     day.commit("old")
     day.await_status(lambda status: "which stops no repair" in status.get("concern", ""), "the errors")

@@ -145,6 +145,7 @@ void RegistryClients::Start() {
 void RegistryClients::OnStart(Member& member) {
   served_[member.id()] = std::make_unique<server::RegistryService>(
       member.node(), member.node().queries(), server::RegistryOptions{election_timeout_});
+  waits_.try_emplace(member.id(), member.node());
 }
 
 void RegistryClients::OnApplied(const storage::RevisionEvents& revision) {
@@ -164,6 +165,7 @@ void RegistryClients::OnStop(Member& member) {
   for (auto& watch : watches_) {
     if (watch->member() == &member) watch->Disconnect(/*forget=*/false);
   }
+  waits_.erase(member.id());
   served_.erase(member.id());
 }
 

@@ -15,6 +15,7 @@
 
 #include "server/services/registry/registry_service.h"
 #include "tests/simulation/client.h"
+#include "tests/simulation/fleet_waits.h"
 #include "tests/simulation/member.h"
 #include "tests/simulation/registry_history.h"
 #include "tests/simulation/scheduler.h"
@@ -81,6 +82,7 @@ class RegistryClients final : public ServiceClients {
   std::vector<std::unique_ptr<Owner>> owners_;
   std::vector<std::unique_ptr<Watch>> watches_;
   std::map<raft::NodeId, std::unique_ptr<server::RegistryService>> served_;
+  std::map<raft::NodeId, FleetWaits> waits_;
   uint64_t registrations_ = 0;
   bool finished_ = false;
 };

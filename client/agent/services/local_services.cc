@@ -68,6 +68,10 @@ client::RegistrationKeeper::Callbacks LocalServices::Callbacks() {
               log_.Error(
                   "the checks have stopped, so the heartbeats stop too: see whether snapshot-dir hangs");
             return is_alive;
+          },
+      .on_warning =
+          [this](const v1::Instance& instance, const std::string& warning) {
+            log_.Warn("the registry has a warning", {{"service", instance.service()}, {"warning", warning}});
           }};
 }
 

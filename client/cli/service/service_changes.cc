@@ -1,5 +1,4 @@
 // service register, deregister, drain, status.
-#include <algorithm>
 #include <condition_variable>
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/positional_list.h"
+#include "client/cli/service/history_command.h"
 #include "client/cli/service/service_arguments.h"
 #include "client/registration_keeper.h"
 #include "client/registry_client.h"
@@ -50,8 +50,7 @@ absl::Status AddChecks(const RegisterArguments& arguments, v1::Instance* instanc
     if (!arguments.check_interval.empty()) {
       const absl::StatusOr<uint32_t> interval = ParseSeconds(arguments.check_interval);
       if (!interval.ok()) return interval.status();
-      constexpr uint32_t kMostS = 3'600;
-      check->set_interval_ms(std::min(*interval, kMostS + 1) * 1'000);
+      check->set_interval_ms(*interval * 1'000);
     }
     *instance->add_checks() = *std::move(check);
   }
@@ -129,7 +128,8 @@ int Keep(Session& session, const v1::Instance& instance) {
        .on_trouble =
            [&](const absl::Status& status) {
              session.Note(absl::StrCat("no heartbeat was taken: ", std::string(status.message())));
-           }});
+           },
+       .on_warning = [&](const v1::Instance&, const std::string& warning) { session.Note(warning); }});
   keeper.Keep(instance);
   std::unique_lock lock(mutex);
   ended.wait(lock, [&] { return !why.ok(); });
@@ -148,6 +148,7 @@ int Register(Session& session, const RegisterArguments& arguments) {
   const auto result = RegistryClient(session.client()).Register(*instance);
   if (!result.ok()) return session.Fail(result.status());
   PrintRegistered(session, *instance, *result);
+  if (result->has_warning()) session.Note(result->warning());
   return kExitOk;
 }
 
@@ -262,6 +263,25 @@ int SetInstanceStatus(Session& session, const InstanceArguments& arguments) {
     if (!response.ok()) return session.FailOrNo(response.status());
     return Changed(session, response->header(), response->instance());
   }
+  v1::InspectInstanceRequest inspect;
+  *inspect.mutable_instance() = IdOf(arguments, id);
+  const absl::StatusOr<v1::InspectInstanceResponse> found = RegistryClient(session.client()).Inspect(inspect);
+  if (found.ok()) {
+    if (session.json()) {
+      session.PrintJson({{"header", ToJson(found->header())},
+                         {"instance", ToJson(found->instance())},
+                         {"times", InstanceTimesToJson(*found)}});
+    } else {
+      PrintInstance(session.out(), found->instance());
+      PrintInstanceTimes(session.out(), *found);
+    }
+    if (!found->problem().empty()) session.Note(found->problem());
+    return kExitOk;
+  }
+  if (!absl::IsNotFound(found.status()) && !absl::IsUnimplemented(found.status()) &&
+      !absl::IsInvalidArgument(found.status()))
+    return session.Fail(found.status());
+  // An older member cannot inspect, and an error has no header.
   v1::DiscoverRequest request;
   request.set_namespace_(arguments.service.name_space);
   request.set_service(arguments.service.service);
@@ -275,6 +295,8 @@ int SetInstanceStatus(Session& session, const InstanceArguments& arguments) {
   } else {
     session.out() << "service " << Printable(arguments.service.service) << " has no instance "
                   << Printable(id) << '\n';
+    NoteLastEvent(session, arguments.service, id);
+    if (response->instances().empty()) NoteNearServices(session, arguments.service);
   }
   return kExitNo;
 }

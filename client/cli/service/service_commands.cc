@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/arguments.h"
 #include "client/cli/service/commands.h"
+#include "client/cli/service/history_command.h"
 #include "client/cli/service/service_arguments.h"
 #include "client/registry_client.h"
 #include "client/registry_watcher.h"
@@ -106,6 +107,10 @@ int Discover(Session& session, const DiscoverArguments& arguments) {
           "degraded: too many of its instances failed at once, those that are held are shown as they were");
     }
     if (response->more()) session.Note("there are more: raise --limit");
+    if (response->instances().empty()) {
+      NoteNearServices(session, arguments.service);
+      if (request.selector().ByteSizeLong() == 0) NoteLastEvent(session, arguments.service, "");
+    }
     session.NoteAge(response->header().age_ms());
   }
   return response->instances().empty() ? kExitNo : kExitOk;
@@ -424,6 +429,7 @@ void AddServiceReads(CLI::App& service, Action* action) {
   AddList(service, action);
   AddDiscover(service, action);
   AddServiceFind(service, action);
+  AddServiceHistory(service, action);
   AddPick(service, action);
   AddWatch(service, action);
   AddSubscribers(service, action);

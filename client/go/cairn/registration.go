@@ -31,6 +31,7 @@ type Registration struct {
 	id                *api.InstanceId // nil until the instance is registered
 	interval          time.Duration
 	drainedGeneration int64
+	lastWarning       string
 }
 
 type health struct {
@@ -39,7 +40,7 @@ type health struct {
 }
 
 // Register registers an instance and sends its heartbeats. If the registry loses the instance, the client
-// registers it again. A TtlS of 0 means 10 seconds.
+// registers it again. A TtlS of 0 means 10 seconds, and an empty Id means HOST:PORT.
 //
 // During an outage, Register returns after twice Options.Timeout, and the registration goes on in the background.
 // If ctx ends earlier, Register fails.
@@ -58,6 +59,12 @@ func (c *Client) Register(ctx context.Context, instance *Instance) (*Registratio
 	}
 	if instance.TtlS == 0 {
 		r.instance.TtlS = defaultTTLSeconds
+	}
+	if instance.Id == "" {
+		r.instance.Id = instance.Address
+		if len(instance.Ports) > 0 {
+			r.instance.Id = HostPort(instance, "")
+		}
 	}
 	r.health.Store(&health{state: instance.State})
 	patience, cancel := context.WithTimeout(ctx, 2*c.options.Timeout)
@@ -86,6 +93,9 @@ func (r *Registration) SetState(state api.InstanceState, note string) error {
 	r.sendSoon()
 	return nil
 }
+
+// ID returns the id of the instance.
+func (r *Registration) ID() string { return r.instance.Id }
 
 // Registered is false until the cluster has accepted the instance for the first time.
 func (r *Registration) Registered() bool { return isClosed(r.registered) }
@@ -146,6 +156,10 @@ func (r *Registration) register(ctx context.Context) error {
 			Namespace: r.instance.Namespace, Service: r.instance.Service, Id: r.instance.Id, Generation: result.Generation,
 		}
 		r.interval = time.Duration(result.TtlS) * time.Second / 3 // The registry may have raised the TTL.
+		if warning := result.GetWarning(); warning != "" && warning != r.lastWarning {
+			r.lastWarning = warning
+			r.client.options.OnError(errors.New(warning))
+		}
 		if !r.Registered() {
 			close(r.registered)
 		}

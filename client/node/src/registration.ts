@@ -17,6 +17,7 @@ export class Registration {
   #state: ReportedState;
   #note = "";
   #ttlMs = 0;
+  #warning = "";
   #drain: { note: string; generation: number } | undefined;
   #closing: Promise<void> | undefined;
 
@@ -87,6 +88,10 @@ export class Registration {
     const [result] = response.results;
     this.#name.generation = result.generation;
     this.#ttlMs = result.ttlS * 1000;
+    if (result.warning && result.warning !== this.#warning) {
+      this.#warning = result.warning;
+      this.#cluster.warn(new CairnError(status.ALREADY_EXISTS, result.warning));
+    }
   }
 
   async #heartbeat(timeoutMs: number): Promise<void> {

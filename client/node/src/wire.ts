@@ -48,7 +48,7 @@ export interface WatchConfigResponse {
 }
 
 interface RegisterResponse {
-  results: [{ code: number; error: string; generation: number; ttlS: number }];
+  results: [{ code: number; error: string; generation: number; ttlS: number; warning?: string }];
 }
 
 export const api = {

@@ -4,6 +4,7 @@
 #include "server/api/registry/plain_registry.h"
 #include "server/api/registry/registry_routes.h"
 #include "server/api/shared/service_door.h"
+#include "server/services/history/service_history.h"
 
 namespace cairn::server {
 namespace {
@@ -27,13 +28,19 @@ std::unique_ptr<Api> StartRegistry(const ApiContext& context, Listeners& listene
   AddMethod(server, registry, "/cairn.v1.Registry/ListInstances", Rule::kServiceList,
             &Registry::ListInstances);
   AddMethod(server, registry, "/cairn.v1.Registry/Subscribers", Rule::kServiceWrite, &Registry::Subscribers);
+  AddMethod(server, context.history, "/cairn.v1.Registry/History", Rule::kServiceList,
+            &ServiceHistory::History);
+  AddMethod(server, context.history, "/cairn.v1.Registry/Inspect", Rule::kServiceRead,
+            &ServiceHistory::Inspect);
   AddWatch<cairn::v1::WatchRequest>(server, registry, "/cairn.v1.Registry/Watch", Rule::kServiceRead,
                                     context.leader_needs);
   for (HttpRouter* router : listeners.cairn_http()) {
     RegisterPlainRegistry(
         *router, registry, [&context] { return static_cast<bool>(context.kernel.leader()); },
         context.LeaderIsLostCheck());
-    RegisterRegistryRoutes(*router, registry, {server.request_worker(), listeners.answer_worker()});
+    const JsonWorkers workers{server.request_worker(), listeners.answer_worker()};
+    RegisterRegistryRoutes(*router, registry, workers);
+    RegisterHistoryRoutes(*router, context.history, workers);
   }
   return nullptr;
 }

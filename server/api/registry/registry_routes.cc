@@ -3,10 +3,13 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "server/api/shared/watch_events.h"
+#include "server/services/history/service_history.h"
 #include "server/wire/http/message_routes.h"
 
 namespace cairn::server {
 namespace {
+
+constexpr char kRegistryHint[] = "docs/openapi/registry.yaml describes what is wanted";
 
 // The id of an event is a revision. docs/http.md describes the events.
 absl::Status ResumeRegistryWatch(const std::string& last_id, cairn::v1::WatchRequest* watch) {
@@ -33,8 +36,7 @@ std::string HeadOfRegistryEvent(const cairn::v1::WatchResponse& response) {
 }  // namespace
 
 void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, JsonWorkers workers) {
-  MessageRoutes<Registry> routes(router, registry, workers, "/v1/registry/",
-                                 "docs/openapi/registry.yaml describes what is wanted");
+  MessageRoutes<Registry> routes(router, registry, workers, "/v1/registry/", kRegistryHint);
   routes.LargeChange("register", Rule::kServiceWrite, &Registry::Register, kMaxRegistryBodyBytes);
   routes.LargeChange("heartbeat", {Rule::kServiceWrite, kNeverLimited}, &Registry::Heartbeat,
                      kMaxRegistryBodyBytes);
@@ -50,6 +52,12 @@ void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, JsonWorkers 
   routes.Read("subscribers", Rule::kServiceWrite, &Registry::Subscribers);
   router.Add("GET", "/v1/registry/watch", Rule::kServiceRead,
              WatchEvents(registry, workers.answers, ResumeRegistryWatch, HeadOfRegistryEvent));
+}
+
+void RegisterHistoryRoutes(HttpRouter& router, ServiceHistory& history, JsonWorkers workers) {
+  MessageRoutes<ServiceHistory> routes(router, history, workers, "/v1/registry/", kRegistryHint);
+  routes.Read("history", Rule::kServiceList, &ServiceHistory::History);
+  routes.Read("inspect", Rule::kServiceRead, &ServiceHistory::Inspect);
 }
 
 }  // namespace cairn::server

@@ -18,11 +18,14 @@
 
 namespace cairn::server {
 
+class ServiceHistory;
+
 // Of the calls that take batches.
 inline constexpr size_t kMaxRegistryBodyBytes = 2 << 20;
 
 // `registry` and `worker` outlive the router.
 void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, JsonWorkers workers);
+void RegisterHistoryRoutes(HttpRouter& router, ServiceHistory& history, JsonWorkers workers);
 
 }  // namespace cairn::server
 

@@ -25,6 +25,7 @@ namespace cairn::server {
 class Config;
 class MemberQueries;
 class Registry;
+class ServiceHistory;
 class Upgrades;
 class UsageTable;
 class WriteHolds;
@@ -50,6 +51,7 @@ struct ApiContext {
   const Options& options;
   Kernel& kernel;
   Registry& registry;
+  ServiceHistory& history;
   Config& config;
   Random& random;
   Logger& log;

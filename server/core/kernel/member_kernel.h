@@ -10,10 +10,11 @@
 #include "server/core/kernel/client_status.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/rights.h"
-#include "server/loop/expiry_judge.h"
 #include "storage/ports/log_store.h"
 
 namespace cairn::server {
+
+class Lessor;
 
 class MemberKernel : public Kernel {
  public:
@@ -22,8 +23,8 @@ class MemberKernel : public Kernel {
   virtual storage::Store& store() = 0;
 
   virtual Rights& rights() = 0;
-  // `judge` is borrowed, and null takes it back. Returns null if this kernel expires no leases.
-  virtual HeartbeatClock* SetExpiryJudge(ExpiryJudge* /*judge*/) { return nullptr; }
+  // For the registry, which sets the lessor's ExpiryPolicy. Null if this kernel expires no leases.
+  virtual Lessor* lessor() { return nullptr; }
   // Comes before a refusal or a list that depends on rights, because this member may be behind. Calls `done`
   // with kOk when its state may decide: it has caught up, or it has no leader. An error means that it stops,
   // is damaged, is still behind, or has no room for the `bytes` that `done` holds.

@@ -44,6 +44,9 @@ enum class QueryKind : uint32_t {
   kCheckResult = 20,     // an internal.RemoteRun; nothing
   kConfigFetchers = 21,  // a cairn.v1.Rollout; an internal.ConfigTotals with only `fetchers`
   kWriteHold = 22,       // nothing; a cairn.v1.Finding while the member holds its writes, or else nothing
+  kFetchHistory = 23,    // an internal.HistoryPlace; an internal.HistoryPart
+  kShareWaits = 24,      // an internal.HistoryPart from a leader; nothing
+  kInstanceTimers = 25,  // an internal.InstanceKey; from a leader, "1" and an internal.InstanceTimers
 };
 
 // The status payload of an answer from a member that does not know the kind, as older builds do.

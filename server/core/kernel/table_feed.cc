@@ -107,6 +107,7 @@ void TableFeed::OnApplied(std::span<const RevisionEvents> events) {
 void TableFeed::Apply(std::span<const RevisionEvents> events) {
   if (events.empty()) return;
   for (const RevisionEvents& revision : events) {
+    author_ = revision.author.get();
     revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) {
       if (!IsOurs(event)) return;
       mvccpb::Event parsed;
@@ -115,6 +116,7 @@ void TableFeed::Apply(std::span<const RevisionEvents> events) {
       owner_.OnChanged(parsed.kv().key(), event.is_delete ? nullptr : &value, revision.revision);
     });
   }
+  author_ = nullptr;
   owner_.OnAdvanced(events.back().revision);
 }
 

@@ -59,6 +59,8 @@ class TableFeed final : private SystemListener {
   storage::Revision revision() const { return owner_.revision(); }
   // Whether the view is whole.
   bool ready() const { return ready_; }
+  // Valid during Owner::OnChanged(), once the view is whole. May be null, as RevisionEvents::author.
+  const storage::ChangeAuthor* author() const { return author_; }
 
  private:
   void OnApplied(std::span<const storage::RevisionEvents> events) override;
@@ -76,6 +78,7 @@ class TableFeed final : private SystemListener {
   MemberKernel& kernel_;
   const std::string prefix_;
   Owner& owner_;
+  const storage::ChangeAuthor* author_ = nullptr;
   bool ready_ = false;
   bool stopped_ = false;
   absl::Status serving_;

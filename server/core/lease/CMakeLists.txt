@@ -1,4 +1,4 @@
 # Lease deadlines.
 cairn_library(cairn_lease
-  SOURCES lessor.cc mass_silence.cc member_loss.cc
+  SOURCES lessor.cc
   LINK cairn_mvcc)

@@ -10,20 +10,8 @@ namespace {
 
 // Classifying a lease may read a value from the disk.
 constexpr size_t kClassifiedPerTick = 1000;
-// So many checkpoints record the longest delay.
-constexpr int kCheckpointsPerDelay = 12;
-// Counting the silent instances visits every lease, so its interval grows with their number.
-constexpr absl::Duration kCountIntervalPerLease = absl::Microseconds(5);
 
 absl::Duration WholeSecondsUp(absl::Duration d) { return absl::Ceil(d, absl::Seconds(1)); }
-
-// A client that is always slow does not return with each heartbeat.
-void NoteHeartbeat(absl::Duration now, absl::Duration gap, absl::Duration ttl, SignsOfLife* life) {
-  life->seen_at = now;
-  if (gap >= ttl || (gap + gap > ttl && gap > std::max(ttl * 3 / 5, life->interval * 5 / 4)))
-    life->returned_at = now;
-  if (gap < ttl) life->interval = gap;
-}
 
 }  // namespace
 
@@ -66,10 +54,7 @@ void Lessor::BecomeLeader(raft::Term term, std::span<const storage::LeaseInfo> l
     if (IsInternal(lease.id) && without_leader > absl::Seconds(lease.granted_ttl_s)) Renew(lease.id);
     leases_[lease.id].life = {};  // A fresh TTL is no sign of life.
   }
-  // Without delays in the log, a lease at its last checkpoint may have waited under many leaders already.
-  const Point spares_after =
-      options_.may_log_delay() ? -absl::InfiniteDuration() : Present() + options_.min_checkpoint_step;
-  losses_.emplace_back(counted_, spares_after, options_.longest_delay);
+  if (policy_ != nullptr) policy_->OnLeading(Present() + options_.min_checkpoint_step);
 }
 
 void Lessor::StepDown() {
@@ -80,11 +65,7 @@ void Lessor::StepDown() {
   by_expiry_.clear();
   by_checkpoint_.clear();
   unclassified_.clear();
-  losses_.clear();
-  relapses_counted_at_.reset();
-  silence_ = MassSilence(options_.longest_delay);
-  silence_counted_at_.reset();
-  budget_ = {};
+  if (policy_ != nullptr) policy_->OnStepDown();
 }
 
 void Lessor::QuorumConfirmed(absl::Duration at) {
@@ -94,32 +75,24 @@ void Lessor::QuorumConfirmed(absl::Duration at) {
   anchor_ = at;
 }
 
-void Lessor::OnMemberLost() {
-  while (!losses_.empty() && losses_.front().IsOver(counted_)) losses_.pop_front();
-  losses_.emplace_back(counted_, /*spares_after=*/counted_, options_.longest_delay);
-}
-
-Lessor::Point Lessor::WaitsForLossesUntil(const Times& due) const {
-  Point until = due.deadline;
-  for (const MemberLoss& loss : losses_) until = std::max(until, loss.WaitsUntil(due));
-  return until;
-}
-
-void Lessor::CountRelapses(const Times& due) {
-  const auto loss = std::find_if(losses_.rbegin(), losses_.rend(),
-                                 [&](const MemberLoss& each) { return each.IsStraggler(due, counted_); });
-  if (loss == losses_.rend() || !MayCountAgain(&relapses_counted_at_)) return;
-  size_t count = 0;
-  for (const auto& [id, lease] : leases_) {
-    if (lease.is_heartbeat.value_or(false) && loss->HasRelapsed(TimesOfLease(lease), counted_)) ++count;
+void Lessor::SetPolicy(ExpiryPolicy* policy) {
+  policy_ = policy;
+  unclassified_.clear();
+  if (policy_ == nullptr || !leading_) return;
+  for (const auto& [place, id] : by_expiry_) {
+    if (IsInternal(id)) unclassified_.push_back(id);
   }
-  loss->OnRelapsesCounted(count, counted_);
+  policy_->OnLeading(Present() + options_.min_checkpoint_step);
 }
 
 bool Lessor::IsHeartbeat(storage::LeaseId id, Lease& lease) const {
-  if (!lease.is_heartbeat.has_value())
-    lease.is_heartbeat = IsInternal(id) && options_.is_heartbeat != nullptr && options_.is_heartbeat(id);
+  if (policy_ == nullptr) return false;
+  if (!lease.is_heartbeat.has_value()) lease.is_heartbeat = IsInternal(id) && policy_->IsHeartbeat(id);
   return *lease.is_heartbeat;
+}
+
+bool Lessor::MayBeHeartbeat(storage::LeaseId id, const Lease& lease) const {
+  return policy_ != nullptr && lease.is_heartbeat.value_or(IsInternal(id));
 }
 
 void Lessor::ClassifySome() {
@@ -131,50 +104,24 @@ void Lessor::ClassifySome() {
   }
 }
 
-bool Lessor::MayCountAgain(std::optional<Point>* counted_at) const {
-  const absl::Duration interval = kCountIntervalPerLease * static_cast<int64_t>(leases_.size());
-  if (counted_at->has_value() && counted_ <= **counted_at + interval) return false;
-  *counted_at = counted_;
-  return true;
-}
-
-void Lessor::CountSilence() {
-  if (!MayCountAgain(&silence_counted_at_)) return;
-  MassSilence::Counts counts;
+void Lessor::VisitHeartbeats(absl::FunctionRef<void(storage::LeaseId, const LeaseTimes&)> visit) const {
   for (const auto& [id, lease] : leases_) {
-    if (!lease.is_heartbeat.value_or(false)) continue;
-    MassSilence::Count& count = counts[lease.granted_ttl_s];
-    ++count.instances;
-    if (MassSilence::IsSilent(lease.deadline - counted_, lease.granted_ttl_s)) ++count.silent;
-  }
-  if (!silence_.Update(std::move(counts), counted_)) return;
-  for (auto& [id, lease] : leases_) {
-    if (!lease.expiring && lease.expiry_place > lease.deadline && !silence_.Waits(lease.granted_ttl_s))
-      PlaceExpiry(id, lease, lease.deadline);
+    if (lease.is_heartbeat.value_or(false)) visit(id, TimesOfLease(lease));
   }
 }
 
 Lessor::Point Lessor::DelayedUntil(storage::LeaseId id, Lease& lease) {
-  const Point latest = lease.deadline + options_.longest_delay;
-  if (latest <= counted_ || !IsHeartbeat(id, lease) || options_.has_dependants(id)) return lease.deadline;
-  const Times due = TimesOfLease(lease);
-  if (WaitsForLossesUntil(due) <= counted_) CountRelapses(due);
-  Point until = WaitsForLossesUntil(due);
-  if (until > counted_) return std::min(until, latest);
-  if (judge_ != nullptr && judge_->IsDead(id)) return until;
-  CountSilence();
-  until = silence_.OnDue(lease.granted_ttl_s, counted_).value_or(until);
-  if (until > counted_) return std::min(until, latest);
-  return judge_ != nullptr && judge_->WaitsForSiblings(id) ? latest : until;
+  return IsHeartbeat(id, lease) ? policy_->DelayedUntil(id, TimesOfLease(lease), &lease.life)
+                                : lease.deadline;
 }
 
-std::optional<HeartbeatClock::Times> Lessor::TimesOf(storage::LeaseId id) const {
+std::optional<LeaseTimes> Lessor::TimesOf(storage::LeaseId id) const {
   const auto found = leases_.find(id);
   if (found == leases_.end()) return std::nullopt;
   return TimesOfLease(found->second);
 }
 
-HeartbeatClock::Times Lessor::TimesOfLease(const Lease& lease) {
+LeaseTimes Lessor::TimesOfLease(const Lease& lease) {
   return {lease.life, absl::Seconds(lease.granted_ttl_s), lease.deadline};
 }
 
@@ -192,7 +139,7 @@ void Lessor::PlaceExpiry(storage::LeaseId id, Lease& lease, Point place) {
 
 std::vector<storage::LeaseId> Lessor::TakeExpired() {
   CAIRN_CHECK(leading_) << "only a leader expires leases";
-  if (!silence_.is_normal()) CountSilence();
+  if (policy_ != nullptr) policy_->OnTick();
   std::vector<storage::LeaseId> expired;
   while (!by_expiry_.empty() && expired.size() < options_.max_leases_per_command) {
     const auto [place, id] = *by_expiry_.begin();
@@ -227,12 +174,6 @@ void Lessor::ExpiryRefused(std::span<const storage::LeaseId> ids) {
   }
 }
 
-bool Lessor::MayCheckpoint(storage::LeaseId id, const Lease& lease) {
-  // A new leader has not classified all leases yet, and nearly all internal ones belong to heartbeats.
-  const bool is_heartbeat = lease.is_heartbeat.value_or(IsInternal(id) && options_.is_heartbeat != nullptr);
-  return !is_heartbeat || budget_.Take(counted_) || options_.has_dependants(id);
-}
-
 std::vector<Lessor::Remaining> Lessor::TakeCheckpoints() {
   CAIRN_CHECK(leading_) << "only a leader writes checkpoints";
   std::vector<Remaining> checkpoints;
@@ -244,13 +185,15 @@ std::vector<Lessor::Remaining> Lessor::TakeCheckpoints() {
     if (lease.checkpoint_due <= counted_) {
       const absl::Duration left = lease.deadline - counted_;
       const int64_t left_s = absl::ToInt64Seconds(WholeSecondsUp(left));
-      const bool logs_delay = left_s <= 0 && lease.is_heartbeat.value_or(false) && options_.may_log_delay();
-      if ((logs_delay || (left_s > 0 && left_s < lease.granted_ttl_s)) && MayCheckpoint(id, lease)) {
+      const bool is_delayed = left_s <= 0 && policy_ != nullptr && lease.is_heartbeat.value_or(false);
+      const std::optional<absl::Duration> delay_step =
+          is_delayed ? policy_->DelayCheckpointStep() : std::nullopt;
+      if ((delay_step.has_value() || (left_s > 0 && left_s < lease.granted_ttl_s)) &&
+          (!MayBeHeartbeat(id, lease) || policy_->MayCheckpoint(id))) {
         checkpoints.push_back({id, left_s == 0 ? -1 : left_s});
         ++lease.checkpoints_pending;
       }
-      lease.checkpoint_due =
-          counted_ + CheckpointStep(logs_delay ? options_.longest_delay / kCheckpointsPerDelay : left / 4);
+      lease.checkpoint_due = counted_ + CheckpointStep(delay_step.value_or(left / 4));
     }
     lease.checkpoint_place = lease.checkpoint_due;
     by_checkpoint_.insert({lease.checkpoint_place, id});
@@ -272,11 +215,8 @@ Lessor::Renewal Lessor::Renew(storage::LeaseId id) {
   Lease& lease = found->second;
   const Point now = Present();
   const absl::Duration ttl = absl::Seconds(lease.granted_ttl_s);
-  if (lease.is_heartbeat.value_or(false)) {
-    for (MemberLoss& loss : losses_) loss.OnHeartbeat(TimesOfLease(lease), counted_);
-    if (5 * (lease.deadline - now) < 3 * ttl) budget_.OnLateHeartbeat(counted_);
-  }
-  if (IsInternal(id)) NoteHeartbeat(now, now + ttl - lease.deadline, ttl, &lease.life);
+  if (MayBeHeartbeat(id, lease))
+    policy_->OnHeartbeat(id, TimesOfLease(lease), now, lease.is_heartbeat.has_value(), &lease.life);
   // Present() falls back when a gap turns out not to count; a promise once given does not.
   lease.deadline = std::max(lease.deadline, now + ttl);
   if (lease.expiry_place > lease.deadline) PlaceExpiry(id, lease, lease.deadline);
@@ -318,7 +258,7 @@ void Lessor::Add(storage::LeaseId id, int64_t granted_ttl_s, int64_t remaining_t
   lease.checkpoint_place = lease.checkpoint_due;
   by_expiry_.insert({lease.expiry_place, id});
   by_checkpoint_.insert({lease.checkpoint_place, id});
-  if (IsInternal(id) && options_.is_heartbeat != nullptr) unclassified_.push_back(id);
+  if (IsInternal(id) && policy_ != nullptr) unclassified_.push_back(id);
 }
 
 void Lessor::Remove(storage::LeaseId id) {

@@ -20,18 +20,14 @@
 // none for longer than that TTL: whoever renews them could reach nobody meanwhile, and may need as long to
 // come back.
 //
-// A lease that an instance's heartbeats renew may expire late, by `longest_delay` at most. It waits after the
-// loss of a member. Unless the ExpiryJudge finds it dead, it also waits for its siblings, and while most
-// instances are silent (mass_silence.h). Its deadline does not move, and its checkpoints go on below zero. A
-// series of new leaders therefore cannot keep a dead instance, except while a crowd returns
-// (checkpoint_budget.h).
+// An ExpiryPolicy can delay the expiry of a lease that an instance's heartbeats renew. The deadline does not
+// move, and the checkpoints go on below zero, so a series of new leaders cannot keep a dead instance.
 //
 // Thread safety: core loop only. Deterministic: same calls, same answers; Loop is used for Now() alone.
 // Survives a crash: nothing; a new leader starts from the store's leases.
 #ifndef CAIRN_SERVER_CORE_LEASE_LESSOR_H_
 #define CAIRN_SERVER_CORE_LEASE_LESSOR_H_
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -43,12 +39,10 @@
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "raft/types.h"
-#include "server/core/lease/checkpoint_budget.h"
-#include "server/core/lease/mass_silence.h"
-#include "server/core/lease/member_loss.h"
-#include "server/loop/expiry_judge.h"
+#include "server/core/lease/expiry_policy.h"
 #include "storage/mvcc/store.h"
 #include "storage/ports/types.h"
 
@@ -56,7 +50,7 @@ namespace cairn::server {
 
 class Loop;
 
-class Lessor final : public HeartbeatClock {
+class Lessor {
  public:
   struct Options {
     // Confirmations further apart than this leave the time between them uncounted.
@@ -70,13 +64,6 @@ class Lessor final : public HeartbeatClock {
     size_t max_leases_per_command = 1000;
     // Asked when a lease is due. The lease gets this much more time, once after each renewal. May be null.
     std::function<absl::Duration(storage::LeaseId)> grace = nullptr;
-    // True if the lease belongs to an instance's heartbeats. If this is null, every lease expires on time.
-    std::function<bool(storage::LeaseId)> is_heartbeat = nullptr;
-    // True if something that needs the exact time ends with such a lease. It must not read the disk.
-    std::function<bool(storage::LeaseId)> has_dependants = [](storage::LeaseId) { return false; };
-    // False while the feature level allows no negative remainders.
-    std::function<bool()> may_log_delay = [] { return true; };
-    absl::Duration longest_delay = absl::Seconds(60);
   };
 
   struct Renewal {
@@ -121,9 +108,6 @@ class Lessor final : public HeartbeatClock {
 
   // --- What the leader does; only while leading() ---
 
-  // The clients of a lost member need time to reach another one. Instances whose TTL has not run out get a
-  // fresh TTL, of at most half of `longest_delay`. It begins again while a crowd is still returning.
-  void OnMemberLost();
   // Finds out which of the newest leases belong to heartbeats. Called at each tick.
   void ClassifySome();
 
@@ -145,15 +129,20 @@ class Lessor final : public HeartbeatClock {
   Time TimeToLive(storage::LeaseId id) const;
 
   size_t lease_count() const { return leases_.size(); }
-  size_t awaited_instances() const {
-    return std::max(silence_.awaited(), judge_ == nullptr ? 0 : judge_->awaited());
-  }
+  size_t awaited() const { return policy_ == nullptr ? 0 : policy_->awaited(); }
 
-  // `judge` is borrowed, and may be null.
-  void SetJudge(ExpiryJudge* judge) { judge_ = judge; }
-  absl::Duration counted() const override { return counted_; }
-  std::optional<Times> TimesOf(storage::LeaseId id) const override;
-  void Reconsider(storage::LeaseId id) override;
+  // --- For the policy ---
+
+  // `policy` is borrowed. Without one, every lease expires on time.
+  void SetPolicy(ExpiryPolicy* policy);
+  ExpiryPolicy* policy() { return policy_; }
+  absl::Duration counted() const { return counted_; }
+  // Returns nothing for a lease that is gone, and on a member that does not lead.
+  std::optional<LeaseTimes> TimesOf(storage::LeaseId id) const;
+  // Visits the leases that are known to belong to heartbeats, in no order. `visit` may call Reconsider().
+  void VisitHeartbeats(absl::FunctionRef<void(storage::LeaseId, const LeaseTimes&)> visit) const;
+  // Ends the wait of a due lease. The lessor then asks the policy again.
+  void Reconsider(storage::LeaseId id);
 
  private:
   // A point on the counted time; the origin is BecomeLeader.
@@ -177,16 +166,12 @@ class Lessor final : public HeartbeatClock {
     uint32_t checkpoints_pending = 0;  // remainders given out and not applied yet
   };
 
-  static Times TimesOfLease(const Lease& lease);
+  static LeaseTimes TimesOfLease(const Lease& lease);
   bool IsHeartbeat(storage::LeaseId id, Lease& lease) const;
+  // A new leader has not classified all leases yet, and nearly all internal ones belong to heartbeats.
+  bool MayBeHeartbeat(storage::LeaseId id, const Lease& lease) const;
   // Returns the time until which a due lease waits. That time may have passed.
   Point DelayedUntil(storage::LeaseId id, Lease& lease);
-  Point WaitsForLossesUntil(const Times& due) const;
-  void CountRelapses(const Times& due);
-  // Limits how often a count visits every lease. If it returns true, it has updated `counted_at`.
-  bool MayCountAgain(std::optional<Point>* counted_at) const;
-  bool MayCheckpoint(storage::LeaseId id, const Lease& lease);
-  void CountSilence();
   void PlaceExpiry(storage::LeaseId id, Lease& lease, Point place);
 
   // The counted time if this moment were confirmed: no later confirmation makes the present an earlier point.
@@ -198,7 +183,7 @@ class Lessor final : public HeartbeatClock {
 
   Loop& loop_;
   const Options options_;
-  ExpiryJudge* judge_ = nullptr;
+  ExpiryPolicy* policy_ = nullptr;
 
   bool leading_ = false;
   raft::Term term_;
@@ -208,11 +193,6 @@ class Lessor final : public HeartbeatClock {
   Schedule by_expiry_;      // every lease that is not expiring
   Schedule by_checkpoint_;  // every lease that is not expiring
   std::deque<storage::LeaseId> unclassified_;
-  std::deque<MemberLoss> losses_;  // oldest first
-  std::optional<Point> relapses_counted_at_;
-  MassSilence silence_{options_.longest_delay};
-  std::optional<Point> silence_counted_at_;
-  CheckpointBudget budget_;
 };
 
 }  // namespace cairn::server

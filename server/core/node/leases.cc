@@ -144,12 +144,13 @@ void Leases::NoteLostMembers() {
   for (const raft::PeerStatus& peer : raft_.peers()) {
     if (peer.active && peers_.IsUp(peer.id)) present.insert(peer.id);
   }
-  if (!std::ranges::includes(present, present_)) lessor_.OnMemberLost();
+  if (!std::ranges::includes(present, present_) && lessor_.policy() != nullptr)
+    lessor_.policy()->OnMemberLost();
   present_ = std::move(present);
 }
 
 void Leases::ReportSilence() {
-  const size_t awaited = lessor_.awaited_instances();
+  const size_t awaited = lessor_.awaited();
   if (std::exchange(has_reported_silence_, awaited > 0) != (awaited > 0)) observer_.OnMassSilence(awaited);
 }
 
@@ -200,7 +201,7 @@ void Leases::AddTo(KernelStats* stats) const {
   stats->leases_renewed = renewed_;
   stats->leases_expired = expired_;
   stats->lease_calls_waiting = calls_.waiting();
-  stats->awaited_instances = lessor_.awaited_instances();
+  stats->awaited_instances = lessor_.awaited();
 }
 
 }  // namespace cairn::server

@@ -26,10 +26,7 @@ class Leases : NodePart {
   // The calls share one barrier, so that they cannot fill the queue of reads.
   void AnswerAtLeader(std::vector<LeaseCall> calls, Answer answer);
   LeaseDesk& calls() { return calls_; }
-  HeartbeatClock* SetJudge(ExpiryJudge* judge) {
-    lessor_.SetJudge(judge);
-    return &lessor_;
-  }
+  Lessor& lessor() { return lessor_; }
 
   // Proposes the expiries and checkpoints that are due. Called at each tick.
   void Expire();
@@ -63,13 +60,9 @@ class Leases : NodePart {
   CommandQueue& commands_;
   Reads& reads_;
   LeaseDesk calls_;
-  Lessor lessor_{loop_,
-                 {.election_timeout = options_.election_timeout,
-                  .grace = [this](storage::LeaseId id) { return store().GraceOf(id); },
-                  .is_heartbeat = [this](storage::LeaseId id) { return store().IsHeartbeatLease(id); },
-                  .has_dependants = [this](storage::LeaseId id) { return store().HasDependants(id); },
-                  .may_log_delay = [this] { return store().level() >= storage::Level::kSafeDefaults; },
-                  .longest_delay = options_.max_expiry_delay}};
+  Lessor lessor_{loop_, {.election_timeout = options_.election_timeout, .grace = [this](storage::LeaseId id) {
+                           return store().GraceOf(id);
+                         }}};
   std::set<raft::NodeId> present_;  // the members that answered this leader at the last tick
   bool has_reported_silence_ = false;
   // The last entry of the latest tick that left expiries undone. No more are proposed until it is applied.

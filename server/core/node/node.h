@@ -41,7 +41,7 @@ class Node final : public MemberKernel, public NetEvents {
 
   // Sets who else may refuse commands. `admission` is borrowed, and may be null.
   void SetAdmission(Admission* admission) { context_.admission = admission; }
-  HeartbeatClock* SetExpiryJudge(ExpiryJudge* judge) override { return leases_.SetJudge(judge); }
+  Lessor* lessor() override { return &leases_.lessor(); }
   MemberQueries& queries() { return queries_; }
   Upgrades& upgrades() { return membership_; }
   const raft::Raft& raft() const { return raft_; }

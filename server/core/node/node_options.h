@@ -42,8 +42,6 @@ struct NodeOptions {
   absl::Duration election_timeout = absl::Seconds(1);
   // A follower that loses its connection to the leader campaigns after a random part of this.
   absl::Duration failover_delay = absl::Milliseconds(50);
-  // How long an instance may outlive its TTL after the loss of a member, or while most instances are silent.
-  absl::Duration max_expiry_delay = absl::Seconds(60);
 
   size_t max_request_bytes = 1536 << 10;
   size_t max_waiting = 50'000;             // calls of each kind

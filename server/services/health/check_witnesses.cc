@@ -4,7 +4,8 @@
 #include <utility>
 
 #include "common/names/checks.h"
-#include "server/services/health/witness.h"
+#include "server/services/listing/limits.h"
+#include "server/services/listing/listed.h"
 
 namespace cairn::server {
 namespace {
@@ -45,13 +46,13 @@ void CheckWitnesses::Begin(const ServiceName& name, raft::NodeId member, int che
   const auto round = std::make_shared<Round>(Round{name, member, check, std::exchange(service.later, {})});
   service.round = round;
   const CatalogService* known = catalog_.Find(name.name_space, name.service);
-  if (known == nullptr || known->instances.size() < kFewestToHold) {
+  if (known == nullptr || known->instances.size() < listing_limits::kFewestToHold) {
     round->needed = 0;
     return End(*round);
   }
   const size_t step = 1 + known->healthy / kMostAsked;
   size_t number = 0;
-  round->needed = std::max<size_t>(WitnessesNeeded(known->healthy) / step, 1);
+  round->needed = std::max<size_t>(listing_limits::LiveSiblingsNeeded(known->healthy) / step, 1);
   for (const auto& [id, instance] : known->instances) {
     if (!IsListedOnMerit(*instance)) continue;
     const v1::Check* same = RunCheckOf(*instance, check);

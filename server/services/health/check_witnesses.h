@@ -1,5 +1,6 @@
-// Looks for witnesses when a check cannot reach its instance, by running the checks of its siblings at once.
-// The failures of a service share one search.
+// When a check cannot reach its instance, runs the checks of its siblings at once. A sibling that answers is
+// a witness: it shows that the network works, so the instance is really dead. The failures of a service share
+// one search.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_SERVICES_HEALTH_CHECK_WITNESSES_H_

@@ -5,6 +5,7 @@
 
 #include "common/check.h"
 #include "common/names/checks.h"
+#include "server/services/listing/listed.h"
 #include "storage/tables/registry/instance_change.h"
 #include "storage/tables/registry/instance_record.h"
 #include "storage/tables/registry/registry_rules.h"
@@ -20,6 +21,10 @@ constexpr absl::Duration kFirstRunWithin = absl::Seconds(1);
 constexpr absl::Duration kTakeOverWithin = absl::Seconds(10);
 // Of the interval, to both sides.
 constexpr double kJitter = 0.1;
+// A program still answers for a while after it has deregistered, and may be back soon.
+constexpr absl::Duration kTakenPortIsFreeAfter = absl::Minutes(1);
+constexpr char kTakenAddressNote[] =
+    "a newer instance has taken this address and port. If both share them, register this one again";
 
 std::string WatchedKey(const ServiceName& service, const std::string& id) {
   return storage::InstanceKeyOf({service.name_space, service.service, id});
@@ -39,11 +44,14 @@ HealthService::HealthService(const HealthOptions& options, const Dependencies& d
       random_(dependencies.random),
       targets_(dependencies.targets),
       prober_(dependencies.prober) {
+  if (Lessor* lessor = kernel_.lessor())
+    expiries_.emplace(kernel_.loop(), *lessor, expiry_sources_, options_.max_expiry_delay);
   kernel_.AddSystemListener(kernel_.own(), this);
   registry_.SetObserver(this);
   ReadPlan(kernel_.store());
   LearnMembers();
   addresses_.OnRebuilt();
+  ports_.OnRebuilt(registry_.catalog());
   ReconcileAll();
   tick_ = kernel_.loop().After(kTick, [this] { Tick(); });
 }
@@ -92,7 +100,7 @@ void HealthService::Tick() {
   LearnMembers();
   KeepPlan();
   addresses_.Tick();
-  check_witnesses_.Tick();
+  unreachable_.Tick();
 }
 
 void HealthService::LearnMembers() {
@@ -149,14 +157,18 @@ void HealthService::OnInstancesChanged(const CatalogChanges& changes) {
     for (const InstanceChanged& change : instances) {
       Reconcile(service, change.id, change.after.get());
       addresses_.OnChanged(change);
-      check_witnesses_.OnChanged(change);
-      ttl_witnesses_.OnChanged(change);
+      ports_.OnChanged(change, kernel_.loop().Now());
+      unreachable_.OnChanged(change);
+      if (!expiries_.has_value()) continue;
+      expiry_sources_.OnChanged(change);
+      expiries_->OnChanged(change);
     }
   }
 }
 
 void HealthService::OnInstancesRebuilt() {
   addresses_.OnRebuilt();
+  ports_.OnRebuilt(registry_.catalog());
   ReconcileAll();
 }
 
@@ -186,6 +198,8 @@ void HealthService::Reconcile(const ServiceName& service, const std::string& id,
     return;
   }
   Watched& watched = watched_[key];
+  watched.address_is_taken = instance->address_is_taken;
+  if (!watched.address_is_taken) watched.port_free_since.reset();
   if (watched.generation == instance->shown.generation()) return;
   watched.name_space = service.name_space;
   watched.service = service.service;
@@ -208,6 +222,7 @@ void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* wa
     auto target = std::make_shared<ProbeTarget>(TargetOfCheck(instance, check));
     target->is_silent = goes_on && running->target->is_silent;
     if (!goes_on) running->passed_at = kernel_.loop().Now() - IntervalOf(check) - kTakeOverWithin;
+    running->has_passed = false;
     running->target = std::move(target);
     running->fingerprint = fingerprint;
     const bool same_interval = running->interval == IntervalOf(check);
@@ -246,9 +261,8 @@ void HealthService::Run(const std::string& key, const std::shared_ptr<Running>& 
     target->may_redirect = may_redirect;
     running->target = std::move(target);
   }
-  if (running->helper) TryAgain(running);
-  runs_.Run(running->helper, running->helper ? watched_.at(key).Key() : internal::InstanceKey(),
-            running->target,
+  const raft::NodeId helper = unreachable_.BeforeRun(running);
+  runs_.Run(helper, helper ? watched_.at(key).Key() : internal::InstanceKey(), running->target,
             lifetime_.Guard([this, key, weak = std::weak_ptr(running), now,
                              late = now - running->due](ProbeResult result) {
               --counted_.under_way;
@@ -270,17 +284,21 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
       began + running->interval * (1 - kJitter) + Chance(running->interval * (2 * kJitter));
   Schedule(key, running, std::max(next - kernel_.loop().Now(), absl::ZeroDuration()));
   if (result.ran) return Decide(key, running, std::move(result));
-  running->helper = raft::NodeId();
+  UnreachableChecks::OnResult(result, running->doubt);
 }
 
 void HealthService::Decide(const std::string& key, const std::shared_ptr<Running>& running,
                            ProbeResult result) {
-  const absl::Duration now = kernel_.loop().Now();
-  if (!result.unreachable()) running->is_confirmed = false;
+  const auto watched = watched_.find(key);
+  if (watched == watched_.end()) return;
+  UnreachableChecks::OnResult(result, running->doubt);
   if (storage::IsHealthy(result.state)) {
-    running->passed_at = now;
-  } else {
-    running->was_unreachable = result.unreachable();
+    if (IsAnsweredByNewcomer(watched->second, *running)) return ReportTakenAddress(watched->second, running);
+    running->passed_at = kernel_.loop().Now();
+    running->has_passed = true;
+    running->was_gone = false;
+  } else if (result.unreachable() || result.port_closed) {
+    running->was_gone = true;
   }
   if (result.timed_out != running->target->is_silent) {
     auto target = std::make_shared<ProbeTarget>(*running->target);
@@ -288,8 +306,6 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
     running->target = std::move(target);
   }
   auto decided = running->streak.Add(result.state, running->passing_after, running->failing_after);
-  const auto watched = watched_.find(key);
-  if (watched == watched_.end()) return;
   // A warning counts as healthy, so a failure must not lift a critical check to it.
   const cairn::v1::Check& check = running->target->check;
   if (!decided.has_value() && check.warning_after() != 0 &&
@@ -302,13 +318,51 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
   running->note = std::move(result.note);
   running->port_closed = result.port_closed && *decided == cairn::v1::INSTANCE_STATE_CRITICAL;
   if (!result.unreachable() || *decided != cairn::v1::INSTANCE_STATE_CRITICAL)
-    return Report(watched->second, running, TimeForReturns(watched->second, *running));
-  // Doubting every run would double the cost of dead instances. A blind member must still notice a recovery.
+    return Report(watched->second, running, unreachable_.TimeForReturns(watched->second, *running));
   const bool is_change = RecordedResult(watched->second, check.id(), /*needs_port=*/false).state != *decided;
-  if (!is_change) SeekLateWitness(watched->second, *running);
-  if (is_change || !running->is_confirmed ||
-      (now - was_blind_at_ < absl::Minutes(1) && now - running->doubted_at > absl::Minutes(1)))
-    Doubt(key, running, is_change);
+  unreachable_.OnFailed(key, running, is_change);
+}
+
+bool HealthService::IsAnsweredByNewcomer(Watched& watched, const Running& running) {
+  if (!watched.address_is_taken && !running.was_gone) return false;
+  const CatalogInstance* instance = InstanceOf(watched);
+  // Heartbeats show whether their own program lives.
+  if (instance == nullptr || !HeartbeatLeasesOf(*instance).empty() ||
+      kernel_.store().level() < storage::Level::kCanaries)
+    return false;
+  if (!watched.address_is_taken)
+    return ports_.HasNewcomer(instance->shown,
+                              running.has_passed ? std::optional(running.passed_at) : std::nullopt);
+  if (ports_.IsInUse(instance->shown)) {
+    watched.port_free_since.reset();
+    return true;
+  }
+  const absl::Duration now = kernel_.loop().Now();
+  const absl::Duration free_since = watched.port_free_since.value_or(now);
+  watched.port_free_since = free_since;
+  return now - free_since < kTakenPortIsFreeAfter;
+}
+
+void HealthService::ReportTakenAddress(const Watched& watched, const std::shared_ptr<Running>& running) {
+  const auto is_reported = [&running](const v1::CheckStatus& check) {
+    return check.id() == running->target->check.id() && check.note() == kTakenAddressNote;
+  };
+  if (running->proposing || (watched.address_is_taken &&
+                             std::ranges::any_of(InstanceOf(watched)->shown.check_status(), is_reported)))
+    return;
+  internal::CheckResult result;
+  result.set_state(v1::INSTANCE_STATE_CRITICAL);
+  result.set_note(kTakenAddressNote);
+  result.set_address_taken(true);
+  ProposeResult(watched, running, std::move(result));
+}
+
+bool HealthService::MayHold() const {
+  return plan_.last_resort() && kernel_.store().level() >= storage::Level::kFairGuards;
+}
+
+const CatalogInstance* HealthService::InstanceOf(const Watched& watched) const {
+  return registry_.catalog().FindInstance(watched.name_space, watched.service, watched.id);
 }
 
 HealthService::Recorded HealthService::RecordedResult(const Watched& watched, const std::string& check,
@@ -345,15 +399,6 @@ HealthService::Recorded HealthService::RecordedResult(const Watched& watched, co
   return {};
 }
 
-internal::InstanceKey HealthService::Watched::Key() const {
-  internal::InstanceKey key;
-  key.set_namespace_(name_space);
-  key.set_service(service);
-  key.set_id(id);
-  key.set_generation(generation);
-  return key;
-}
-
 void HealthService::Report(const Watched& watched, const std::shared_ptr<Running>& running,
                            absl::Duration siblings_follow) {
   const std::string& check = running->target->check.id();
@@ -362,21 +407,28 @@ void HealthService::Report(const Watched& watched, const std::shared_ptr<Running
   const bool port_closed = running->port_closed && plan_.last_resort();
   const Recorded recorded = RecordedResult(watched, check, port_closed);
   if (recorded.state == running->decided && (recorded.port_closed || !port_closed)) return;
+  if (const CatalogInstance* instance = InstanceOf(watched);
+      instance != nullptr && !storage::IsHealthy(running->decided) &&
+      addresses_.IsTaken(instance->shown, kernel_.loop().Now() - running->passed_at))
+    addresses_.PreventHold(instance->shown);
+  internal::CheckResult result;
+  result.set_siblings_follow_s(
+      static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(siblings_follow, absl::Seconds(1)))));
+  result.set_state(running->decided);
+  result.set_note(running->note);
+  result.set_port_closed(port_closed);
+  ProposeResult(watched, running, std::move(result));
+}
+
+void HealthService::ProposeResult(const Watched& watched, const std::shared_ptr<Running>& running,
+                                  internal::CheckResult result) {
   running->proposing = true;
   ++counted_.reports;
-  if (const CatalogInstance* instance = InstanceOf(watched);
-      instance != nullptr && !storage::IsHealthy(running->decided))
-    addresses_.NoteIfTaken(instance->shown, kernel_.loop().Now() - running->passed_at);
+  *result.mutable_key() = watched.Key();
+  result.set_check(running->target->check.id());
+  result.set_epoch(plan_.epoch());
   internal::RegistryCommand command;
-  internal::CheckResult* result = command.mutable_check_result();
-  *result->mutable_key() = watched.Key();
-  result->set_siblings_follow_s(
-      static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(siblings_follow, absl::Seconds(1)))));
-  result->set_check(check);
-  result->set_state(running->decided);
-  result->set_note(running->note);
-  result->set_port_closed(port_closed);
-  result->set_epoch(plan_.epoch());
+  *command.mutable_check_result() = std::move(result);
   registry_.pacer().Propose(kernel_.own(), std::move(command),
                             lifetime_.Guard([this, weak = std::weak_ptr(running)](storage::Result&& done) {
                               const bool dropped = done.error == ClientError::kInstanceReplaced ||
@@ -394,7 +446,8 @@ HealthCheckStats HealthService::stats() const {
   for (const auto& [key, watched] : watched_) {
     stats.checks += watched.checks.size();
     for (const auto& [id, running] : watched.checks)
-      stats.handed_over += running->helper && running->is_blind && running->streak.failures() == 0 ? 1 : 0;
+      stats.handed_over +=
+          running->doubt.helper && running->doubt.is_blind && running->streak.failures() == 0 ? 1 : 0;
   }
   return stats;
 }

@@ -13,8 +13,8 @@
 #define CAIRN_SERVER_SERVICES_HEALTH_HEALTH_SERVICE_H_
 
 #include <cstdint>
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,11 +25,11 @@
 #include "server/core/kernel/system_listener.h"
 #include "server/loop/ports.h"
 #include "server/services/health/check_targets.h"
-#include "server/services/health/check_witnesses.h"
 #include "server/services/health/health_plan.h"
+#include "server/services/health/port_users.h"
 #include "server/services/health/prober.h"
-#include "server/services/health/streak.h"
-#include "server/services/health/ttl_witnesses.h"
+#include "server/services/health/unreachable_checks.h"
+#include "server/services/listing/registry_sources.h"
 #include "server/services/registry/registry_service.h"
 #include "server/telemetry/families.h"
 #include "server/telemetry/histogram.h"
@@ -40,6 +40,8 @@ struct HealthOptions {
   uint32_t floor_percent = 50;
   // From feature level 6 on, the last resort replaces `floor_percent`, unless the operator has set that.
   bool floor_is_explicit = false;
+  // How long an instance may outlive its TTL after the loss of a member, or while its siblings are silent
+  // too.
   absl::Duration max_expiry_delay = absl::Minutes(1);
 };
 
@@ -60,7 +62,9 @@ struct HealthCheckStats {
   DurationHistogram lag;  // how much later than meant runs began
 };
 
-class HealthService final : private RegistryService::Observer, private SystemListener {
+class HealthService final : private RegistryService::Observer,
+                            private SystemListener,
+                            private UnreachableChecks::Owner {
  public:
   struct Dependencies {
     MemberKernel& kernel;
@@ -78,46 +82,17 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   void Stop();
 
   // True on the leader while the expiry of an instance of the service waits.
-  bool HasOverdue(const ServiceName& service) const { return ttl_witnesses_.HasOverdue(service); }
+  bool HasOverdue(const ServiceName& service) const {
+    return expiries_.has_value() && expiries_->HasOverdue(service);
+  }
+  // Null if the kernel expires no leases.
+  ExpiryDriver* expiries() { return expiries_.has_value() ? &*expiries_ : nullptr; }
   HealthCheckStats stats() const;
   void AddMetrics(MetricFamilies* out) const;
 
  private:
-  // One check of one of this member's instances.
-  struct Running {
-    std::shared_ptr<const ProbeTarget> target;
-    uint64_t fingerprint = 0;
-    absl::Duration interval;
-    uint32_t passing_after = 1;
-    uint32_t failing_after = 1;
-    Streak streak;
-    cairn::v1::InstanceState decided = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
-    std::string note;
-    bool port_closed = false;  // in the run that `decided` comes from
-    absl::Duration due;        // when the next run is meant to begin
-    bool under_way = false;
-    bool proposing = false;
-    std::unique_ptr<Timer> timer;
-
-    absl::Duration passed_at;  // the last time; an estimate until this member has seen it
-    absl::Duration doubted_at = -absl::InfiniteDuration();
-    raft::NodeId helper;           // It runs the check, because this member cannot reach the instance.
-    bool is_blind = false;         // This member has failed again since the helper took over.
-    bool tries_again = false;      // Such a run is under way.
-    bool is_doubted = false;       // A failure awaits its confirmation.
-    bool was_unreachable = false;  // in the last failed run
-    bool is_confirmed = false;     // A second member has been asked since the last answer.
-    std::unique_ptr<Timer> last_chance;
-  };
-  struct Watched {
-    std::string name_space;
-    std::string service;
-    std::string id;
-    int64_t generation = 0;
-    std::map<std::string, std::shared_ptr<Running>> checks;  // by id
-
-    internal::InstanceKey Key() const;
-  };
+  using Running = RunningCheck;
+  using Watched = CheckedInstance;
 
   // --- RegistryService::Observer ---
   void OnInstancesChanged(const CatalogChanges& changes) override;
@@ -146,10 +121,14 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   void Run(const std::string& key, const std::shared_ptr<Running>& running);
   void OnResult(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration began,
                 ProbeResult result);
-  void Decide(const std::string& key, const std::shared_ptr<Running>& running, ProbeResult result);
-  // `siblings_follow` is as in cairn.internal.CheckResult.
+  void Decide(const std::string& key, const std::shared_ptr<Running>& running, ProbeResult result) override;
   void Report(const Watched& watched, const std::shared_ptr<Running>& running,
-              absl::Duration siblings_follow);
+              absl::Duration siblings_follow) override;
+  void ProposeResult(const Watched& watched, const std::shared_ptr<Running>& running,
+                     internal::CheckResult result);
+  // Called with a healthy result. True if it must come from a newer instance at the same address and port.
+  bool IsAnsweredByNewcomer(Watched& watched, const Running& running);
+  void ReportTakenAddress(const Watched& watched, const std::shared_ptr<Running>& running);
   // A check's latest result in the store, whether it is shown or not.
   struct Recorded {
     cairn::v1::InstanceState state = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
@@ -158,22 +137,8 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   // `port_closed` costs another read of the store, so it is filled in only with `needs_port`.
   Recorded RecordedResult(const Watched& watched, const std::string& check, bool needs_port);
   absl::Duration Chance(absl::Duration below);
-
-  // --- Instances that this member cannot reach (unreachable_checks.cc) ---
-  bool MayHold() const;
+  bool MayHold() const override;
   const CatalogInstance* InstanceOf(const Watched& watched) const;
-  // Asks a second member, and with `is_change` looks for witnesses. It then reports the failure, if that
-  // stands.
-  void Doubt(const std::string& key, const std::shared_ptr<Running>& running, bool is_change);
-  // If a member does not answer, it asks the next one.
-  void AskSecond(const std::string& key, const std::shared_ptr<Running>& running, size_t skipped,
-                 std::function<void()> done);
-  void ReportDoubted(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration hold);
-  // Ends the hold of an instance that still fails, if its siblings turn out to live.
-  void SeekLateWitness(const Watched& watched, const Running& running);
-  void TryAgain(const std::shared_ptr<Running>& running);
-  // Returns the time that the siblings of a held instance need to return too, or 0.
-  absl::Duration TimeForReturns(const Watched& watched, const Running& running) const;
 
   const HealthOptions options_;
   MemberKernel& kernel_;
@@ -187,13 +152,14 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   PlanKeeper keeper_;
   bool proposing_plan_ = false;
   std::unique_ptr<Timer> tick_;
-  std::map<std::string, Watched> watched_;  // by key of the record
+  CheckedInstances watched_;
   CheckRuns runs_{kernel_, registry_, prober_};
   TakenAddresses addresses_{kernel_, registry_};
-  CheckWitnesses check_witnesses_{kernel_.loop(), registry_.catalog(), runs_, options_.max_expiry_delay};
-  TtlWitnesses ttl_witnesses_{kernel_, registry_, addresses_, options_.max_expiry_delay,
-                              [this] { return MayHold(); }};
-  absl::Duration was_blind_at_ = -absl::InfiniteDuration();
+  PortUsers ports_;
+  UnreachableChecks unreachable_{
+      *this, {kernel_, registry_, prober_, runs_, plan_, watched_}, options_.max_expiry_delay};
+  RegistrySources expiry_sources_{kernel_, registry_, addresses_, [this] { return MayHold(); }};
+  std::optional<ExpiryDriver> expiries_;
   HealthCheckStats counted_;
   Lifetime lifetime_;
 };

@@ -63,7 +63,10 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
   }
   instance->lease = record.lease();
   instance->reported = record.reported();
+  instance->registered_ms = record.registered_ms();
+  instance->first_registered_ms = record.first_registered_ms();
   for (const internal::CheckRecord& check : record.checks()) {
+    if (check.address_taken()) instance->address_is_taken = true;
     if (check.ttl_s() != 0) instance->ttl_checks.push_back({check.id(), check.lease(), check.state()});
   }
   return instance;

@@ -46,7 +46,10 @@ struct CatalogInstance {
   std::unique_ptr<const cairn::v1::Instance> registered;
   int64_t lease = 0;  // 0: permanent
   cairn::v1::InstanceState reported = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+  bool address_is_taken = false;  // A newer instance answers one of its checks.
   std::vector<CatalogTtlCheck> ttl_checks;
+  int64_t registered_ms = 0;  // as in cairn.internal.InstanceRecord
+  int64_t first_registered_ms = 0;
 
   const cairn::v1::Instance& whole() const { return registered != nullptr ? *registered : shown; }
   storage::Revision mod_revision() const { return storage::Revision(shown.mod_revision()); }

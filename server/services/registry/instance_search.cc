@@ -11,6 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/absl_view.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
 #include "common/search.h"
@@ -42,21 +43,14 @@ Trouble TroubleOf(const v1::Instance& instance) {
   }
 }
 
-using Ipv6Bytes = std::array<uint8_t, sizeof(in6_addr)>;
-
-std::optional<Ipv6Bytes> Ipv6BytesOf(const std::string& address) {
-  Ipv6Bytes bytes = {};
-  return inet_pton(AF_INET6, address.c_str(), bytes.data()) == 1 ? std::optional(bytes) : std::nullopt;
-}
-
 class InstanceConditions {
  public:
   explicit InstanceConditions(const v1::ListInstancesRequest& request)
-      : request_(request), selector_(request.selector()), ipv6_(Ipv6BytesOf(request.address())) {}
+      : request_(request), selector_(request.selector()), address_(request.address()) {}
 
   bool AreMetBy(const v1::Instance& instance) {
     if (!request_.id().empty() && instance.id() != request_.id()) return false;
-    if (!HasAddress(instance) || !selector_.Matches(instance)) return false;
+    if (!address_.Matches(instance.address()) || !selector_.Matches(instance)) return false;
     if (request_.search().empty()) return true;
     WriteTarget(instance);
     return std::ranges::all_of(request_.search(), [&](const std::string& text) {
@@ -65,11 +59,6 @@ class InstanceConditions {
   }
 
  private:
-  bool HasAddress(const v1::Instance& instance) const {
-    if (ipv6_.has_value()) return Ipv6BytesOf(instance.address()) == ipv6_;
-    return request_.address().empty() || absl::EqualsIgnoreCase(instance.address(), request_.address());
-  }
-
   void WriteTarget(const v1::Instance& instance) {
     const bool has_brackets = !instance.ports().empty() && absl::StrContains(instance.address(), ':');
     target_.clear();
@@ -79,7 +68,7 @@ class InstanceConditions {
 
   const v1::ListInstancesRequest& request_;
   const InstanceSelector selector_;
-  const std::optional<Ipv6Bytes> ipv6_;
+  const AddressMatcher address_;
   std::string target_;  // reused, to save an allocation for each instance
 };
 
@@ -115,6 +104,18 @@ void AddFoundPage(const std::vector<const v1::Instance*>& found, const v1::ListI
 }
 
 }  // namespace
+
+std::optional<AddressMatcher::Ipv6Bytes> AddressMatcher::Ipv6BytesOf(std::string_view address) {
+  Ipv6Bytes bytes = {};
+  const bool is_ipv6 = address.find(':') != std::string_view::npos &&
+                       inet_pton(AF_INET6, std::string(address).c_str(), bytes.data()) == 1;
+  return is_ipv6 ? std::optional(bytes) : std::nullopt;
+}
+
+bool AddressMatcher::Matches(std::string_view address) const {
+  if (ipv6_.has_value()) return Ipv6BytesOf(address) == ipv6_;
+  return wanted_.empty() || absl::EqualsIgnoreCase(ToAbsl(address), wanted_);
+}
 
 absl::Status CheckInstanceSearch(const v1::ListInstancesRequest& request) {
   absl::Status status = CheckNamespace(request.namespace_());

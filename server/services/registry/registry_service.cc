@@ -46,6 +46,8 @@ RegistryService::RegistryService(MemberKernel& kernel, MemberQueries& queries, c
       queries_(queries),
       min_ttl_s_(MinTtlSeconds(options.election_timeout)),
       allow_checks_(options.allow_checks),
+      wall_clock_ms_(options.wall_clock_ms),
+      on_conflict_(options.on_conflict),
       answerer_{kernel.cluster_id(), kernel.self().value()},
       watches_(TableWatches::PortsOf(kernel), catalog_, answerer_),
       change_waits_(kernel.loop()),
@@ -90,7 +92,14 @@ void RegistryService::OnRead() {
 void RegistryService::OnChanged(std::string_view key, const std::string_view* value, Revision revision) {
   InstanceChanged change;
   const CatalogService* service = catalog_.Apply(key, value, revision, &change);
-  if (service != nullptr) changes_[service->name].push_back(std::move(change));
+  if (service == nullptr) return;
+  // A member that catches up applies the moves of days within seconds.
+  if (change.before != nullptr && ready() && !kernel_.IsCatchingUp()) {
+    const IdConflicts::Conflict* conflict = conflicts_.OnChanged(change, kernel_.loop().Now());
+    if (conflict != nullptr && on_conflict_ != nullptr) on_conflict_(*conflict);
+  }
+  if (on_change_ != nullptr) on_change_(*service, change, revision, feed_.author());
+  changes_[service->name].push_back(std::move(change));
 }
 
 void RegistryService::OnAdvanced(Revision revision) {

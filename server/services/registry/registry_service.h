@@ -33,6 +33,7 @@
 #include "server/services/registry/command_pacer.h"
 #include "server/services/registry/encoding.h"
 #include "server/services/registry/heartbeat_batcher.h"
+#include "server/services/registry/id_conflicts.h"
 #include "server/services/registry/picks.h"
 #include "server/services/registry/registry.h"
 #include "server/services/registry/watches.h"
@@ -46,6 +47,9 @@ struct RegistryOptions {
   uint64_t pick_seed = 0;
   // Whether the targets of an instance's checks are allowed; none: all are. INVALID_ARGUMENT with the reason.
   std::function<absl::Status(const cairn::v1::Instance& instance)> allow_checks = nullptr;
+  // Milliseconds since 1970. Without it, registrations have no time.
+  std::function<int64_t()> wall_clock_ms = nullptr;
+  std::function<void(const IdConflicts::Conflict&)> on_conflict = nullptr;
 };
 
 // Since the process began, by instance or item, whatever the door.
@@ -90,6 +94,11 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   };
   // Borrowed, one at most; nullptr takes it back. Must not propose from within its calls.
   void SetObserver(Observer* observer) { observer_ = observer; }
+  // Hears of each change while the service still has the counts from just after it. The author may be null.
+  using ChangeListener = std::function<void(const CatalogService&, const InstanceChanged&, storage::Revision,
+                                            const storage::ChangeAuthor*)>;
+  void SetChangeListener(ChangeListener listener) { on_change_ = std::move(listener); }
+  const IdConflicts& conflicts() const { return conflicts_; }
 
   // Every command on an instance goes through the pacer.
   CommandPacer& pacer() { return pacer_; }
@@ -207,7 +216,11 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   MemberQueries& queries_;
   const uint32_t min_ttl_s_;
   const std::function<absl::Status(const cairn::v1::Instance&)> allow_checks_;
+  const std::function<int64_t()> wall_clock_ms_;
+  const std::function<void(const IdConflicts::Conflict&)> on_conflict_;
   Observer* observer_ = nullptr;
+  ChangeListener on_change_;
+  IdConflicts conflicts_;
   ListSubscribers other_subscribers_;
   const Answerer answerer_;
   Catalog catalog_;

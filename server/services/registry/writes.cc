@@ -255,6 +255,8 @@ void RegistryService::ProposeRegistrations(const Caller& caller, Registrations& 
   cairn::v1::RegisterResponse response;
   std::vector<RegistryCommand> commands;
   std::vector<int> places;  // of the commands' results
+  const int64_t now_ms =
+      wall_clock_ms_ != nullptr && prepared.level >= storage::Level::kCanaries ? wall_clock_ms_() : 0;
   for (absl::StatusOr<RegistryCommand>& command : prepared.commands) {
     const Instance& instance = prepared.request.instances(response.results_size());
     cairn::v1::RegisterResult* result = response.add_results();
@@ -266,6 +268,7 @@ void RegistryService::ProposeRegistrations(const Caller& caller, Registrations& 
       continue;
     }
     places.push_back(response.results_size() - 1);
+    command->mutable_register_()->set_time_ms(now_ms);
     commands.push_back(*std::move(command));
   }
   counted_.registrations += commands.size();
@@ -288,6 +291,8 @@ void RegistryService::ProposeRegistrations(const Caller& caller, Registrations& 
                  const internal::RegistryResult applied = ParseResult(results[i]);
                  result->set_generation(applied.generation());
                  result->set_ttl_s(applied.ttl_s());
+                 if (const IdConflicts::Conflict* conflict = conflicts_.OfGeneration(applied.generation()))
+                   result->set_warning(conflict->Text() + ": give each its own id, or none");
                }
                // Nothing was done, and not because of the instances: the call as a whole failed, as clients
                // expect of a member that has no quorum.

@@ -53,6 +53,19 @@ auto ChecksOf(const InstanceChange& change, TableTxn* txn) {
   return checks;
 }
 
+// Another program answers at the instance's port. The port counts as closed, so the instance is no last
+// resort.
+void FailAtOnce(const std::string& note, CheckRecord* check, InstanceChange* change) {
+  if (check->address_taken()) return;
+  change->ForgetFlaps(check->id());
+  change->CountCriticalTime(*check, cairn::v1::INSTANCE_STATE_CRITICAL);
+  check->set_state(cairn::v1::INSTANCE_STATE_CRITICAL);
+  check->set_note(note);
+  check->set_port_closed(true);
+  check->set_address_taken(true);
+  change->Put();
+}
+
 }  // namespace
 
 std::optional<HealthPlan> CurrentHealthPlan(TableTxn* txn) {
@@ -87,6 +100,14 @@ ClientError ApplyCheckResult(const CheckResult& result, TableTxn* txn) {
 
   CheckRecord* check = FindCheck(change.record().mutable_checks(), result.check());
   if (check == nullptr || check->ttl_s() != 0) return ClientError::kInstanceNotFound;
+  if (result.address_taken()) {
+    FailAtOnce(result.note(), check, &change);
+    return ClientError::kOk;
+  }
+  if (check->address_taken() && IsHealthy(result.state())) {
+    check->clear_address_taken();
+    change.ForgetFlaps(check->id());  // Otherwise the result could be held, and nothing would be stored.
+  }
   if (result.siblings_follow_s() != 0 && check->state() != result.state()) {
     using Count = cairn::internal::ServiceCount;
     ServiceFloor(change.key(), txn)

@@ -71,11 +71,15 @@ ClientError Register(const cairn::internal::InstanceRegistration& command, std::
     if (error != ClientError::kOk) return error;
   }
   InstanceRecord& record = change.record();
+  const int64_t former_generation = record.generation();
   if (!change.found()) record.set_create_revision(txn->revision().value());
   // Greater than that of any earlier life of the id, also of one that was removed since: what is late of
   // those never meets a record.
   record.set_generation(txn->revision().value());
   record.set_owner(OwnerFor(user, *txn));
+  // Commands from below level 14 have no time, so both fields stay 0 there.
+  if (record.create_revision() == former_generation) record.set_first_registered_ms(record.registered_ms());
+  record.set_registered_ms(command.time_ms());
   record.set_spec(command.spec());
   record.set_ttl_s(command.ttl_s());
   record.set_remove_after_s(command.ttl_s() == 0 ? 0 : RemoveAfter(command));

@@ -38,7 +38,8 @@ def test_a_release_that_breaks_only_the_start_leaves_a_way_back(shop_of, boot, c
     team.publish({"pool.name": "first"})
     with shop_of(boot, team.tenant, cluster.members) as shop:
         shop.start()
-        assert team.verdict({"pool.name": None, "spring.main.banner-mode": "loud"}) == "applied"
+        verdict = team.verdict({"pool.name": None, "spring.main.banner-mode": "loud"})
+        assert verdict == "only a restart changes spring.main.banner-mode"
         assert shop.ask()["name"] == "from code"
         shop.stop()
         assert [shop.launch() for _ in range(3)] == [False, False, True]

@@ -40,6 +40,8 @@ const (
 	Registry_ListServices_FullMethodName  = "/cairn.v1.Registry/ListServices"
 	Registry_ListInstances_FullMethodName = "/cairn.v1.Registry/ListInstances"
 	Registry_Subscribers_FullMethodName   = "/cairn.v1.Registry/Subscribers"
+	Registry_History_FullMethodName       = "/cairn.v1.Registry/History"
+	Registry_Inspect_FullMethodName       = "/cairn.v1.Registry/Inspect"
 )
 
 // RegistryClient is the client API for Registry service.
@@ -72,6 +74,10 @@ type RegistryClient interface {
 	ListInstances(ctx context.Context, in *ListInstancesRequest, opts ...grpc.CallOption) (*ListInstancesResponse, error)
 	// Asks all members who watches which service.
 	Subscribers(ctx context.Context, in *SubscribersRequest, opts ...grpc.CallOption) (*SubscribersResponse, error)
+	// Lists what has happened to instances, with the cause and the user. It also knows removed instances and services.
+	History(ctx context.Context, in *ServiceHistoryRequest, opts ...grpc.CallOption) (*ServiceHistoryResponse, error)
+	// Shows one instance with its times, and the rule that keeps it listed although it has failed.
+	Inspect(ctx context.Context, in *InspectInstanceRequest, opts ...grpc.CallOption) (*InspectInstanceResponse, error)
 }
 
 type registryClient struct {
@@ -213,6 +219,24 @@ func (c *registryClient) Subscribers(ctx context.Context, in *SubscribersRequest
 	return out, nil
 }
 
+func (c *registryClient) History(ctx context.Context, in *ServiceHistoryRequest, opts ...grpc.CallOption) (*ServiceHistoryResponse, error) {
+	out := new(ServiceHistoryResponse)
+	err := c.cc.Invoke(ctx, Registry_History_FullMethodName, in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *registryClient) Inspect(ctx context.Context, in *InspectInstanceRequest, opts ...grpc.CallOption) (*InspectInstanceResponse, error) {
+	out := new(InspectInstanceResponse)
+	err := c.cc.Invoke(ctx, Registry_Inspect_FullMethodName, in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // RegistryServer is the server API for Registry service.
 // All implementations must embed UnimplementedRegistryServer
 // for forward compatibility
@@ -243,6 +267,10 @@ type RegistryServer interface {
 	ListInstances(context.Context, *ListInstancesRequest) (*ListInstancesResponse, error)
 	// Asks all members who watches which service.
 	Subscribers(context.Context, *SubscribersRequest) (*SubscribersResponse, error)
+	// Lists what has happened to instances, with the cause and the user. It also knows removed instances and services.
+	History(context.Context, *ServiceHistoryRequest) (*ServiceHistoryResponse, error)
+	// Shows one instance with its times, and the rule that keeps it listed although it has failed.
+	Inspect(context.Context, *InspectInstanceRequest) (*InspectInstanceResponse, error)
 	mustEmbedUnimplementedRegistryServer()
 }
 
@@ -285,6 +313,12 @@ func (UnimplementedRegistryServer) ListInstances(context.Context, *ListInstances
 }
 func (UnimplementedRegistryServer) Subscribers(context.Context, *SubscribersRequest) (*SubscribersResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Subscribers not implemented")
+}
+func (UnimplementedRegistryServer) History(context.Context, *ServiceHistoryRequest) (*ServiceHistoryResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method History not implemented")
+}
+func (UnimplementedRegistryServer) Inspect(context.Context, *InspectInstanceRequest) (*InspectInstanceResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Inspect not implemented")
 }
 func (UnimplementedRegistryServer) mustEmbedUnimplementedRegistryServer() {}
 
@@ -518,6 +552,42 @@ func _Registry_Subscribers_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Registry_History_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ServiceHistoryRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RegistryServer).History(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Registry_History_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RegistryServer).History(ctx, req.(*ServiceHistoryRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Registry_Inspect_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(InspectInstanceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RegistryServer).Inspect(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Registry_Inspect_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RegistryServer).Inspect(ctx, req.(*InspectInstanceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Registry_ServiceDesc is the grpc.ServiceDesc for Registry service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -568,6 +638,14 @@ var Registry_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Subscribers",
 			Handler:    _Registry_Subscribers_Handler,
+		},
+		{
+			MethodName: "History",
+			Handler:    _Registry_History_Handler,
+		},
+		{
+			MethodName: "Inspect",
+			Handler:    _Registry_Inspect_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

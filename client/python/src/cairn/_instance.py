@@ -48,13 +48,15 @@ class Check:
 class Instance:
     """One instance of a service.
 
+    The `id` defaults to HOST:PORT, so that each replica of a program has its own.
+
     The registry sets `generation`, and raises it with every registration of the id. It sets `held` if the instance has
     failed, and is offered only because too few others are healthy. `checks` counts only in a registration.
     """
 
     service: str
-    id: str
-    address: str
+    id: str = ""
+    address: str = ""
     ports: Sequence[Port] = dataclasses.field(default=(), hash=False)
     _: dataclasses.KW_ONLY
     namespace: str = "default"
@@ -69,6 +71,10 @@ class Instance:
     generation: int = 0
     held: bool = False
     checks: Sequence[Check] = dataclasses.field(default=(), hash=False)
+
+    def __post_init__(self) -> None:
+        if not self.id:
+            object.__setattr__(self, "id", self.target() if self.ports else self.address)
 
     @property
     def healthy(self) -> bool:

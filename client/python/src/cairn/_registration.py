@@ -30,6 +30,7 @@ class Registration(Task):
         self._health = (instance.state, "")
         self._generation = 0  # 0: the instance is not registered.
         self._ttl_s = 0
+        self._warning = ""  # The last one that was logged.
         self._drain_note: str | None = None  # None: the program has not asked for a drain.
         self._drained = 0  # The generation that is draining.
         connection.name = connection.name or instance.service
@@ -119,3 +120,6 @@ class Registration(Task):
         self._request.instances[0].state = state
         result = self._connection.call(REGISTER, self._request, self._stop, check=_check_result).results[0]
         self._generation, self._ttl_s = result.generation, result.ttl_s
+        if result.warning not in ("", self._warning):
+            self._warning = result.warning
+            log.warning("%s: %s", self._name, result.warning)

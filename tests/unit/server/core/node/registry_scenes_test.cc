@@ -2,6 +2,7 @@
 // time and not before it, whoever leads.
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "gtest/gtest.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/core/node/node.h"
+#include "tests/simulation/fleet_waits.h"
 #include "tests/unit/server/core/node/scenes_fixture.h"
 #include "tests/unit/storage/tables/registry/registry_commands.h"
 
@@ -150,6 +152,8 @@ TEST_F(RegistryScenesTest, ElectionsInARowDoNotKeepADeadInstance) {
 
 TEST_F(RegistryScenesTest, AFleetOutlastsItsSilenceAndANewLeaderAndItsLateHeartbeatsShareEntries) {
   constexpr int kFleet = 3000;
+  std::map<raft::NodeId, sim::FleetWaits> waits;
+  for (const auto& member : members_) waits.try_emplace(member->id(), member->node());
   int answered = 0;
   for (int i = 0; i < kFleet; ++i) {
     Leader()->node().Propose(Caller::Anonymous(),
@@ -158,6 +162,7 @@ TEST_F(RegistryScenesTest, AFleetOutlastsItsSilenceAndANewLeaderAndItsLateHeartb
   }
   RunUntil([&] { return answered == kFleet; });
   RunFor(absl::Seconds(3 * kTtl));
+  waits.erase(Leader()->id());
   Leader()->Crash(/*silent=*/false);
   RunFor(absl::Seconds(3 * kTtl));
   EXPECT_EQ(Leader()->node().GetStats().awaited_instances, kFleet);

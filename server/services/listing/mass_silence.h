@@ -10,16 +10,16 @@
 // Each TTL has its own state. All times are the lessor's counted time.
 //
 // Thread safety: none.
-#ifndef CAIRN_SERVER_CORE_LEASE_MASS_SILENCE_H_
-#define CAIRN_SERVER_CORE_LEASE_MASS_SILENCE_H_
+#ifndef CAIRN_SERVER_SERVICES_LISTING_MASS_SILENCE_H_
+#define CAIRN_SERVER_SERVICES_LISTING_MASS_SILENCE_H_
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
+#include "server/services/listing/limits.h"
 
 namespace cairn::server {
 
@@ -28,24 +28,24 @@ class MassSilence {
   struct Count {
     size_t instances = 0;
     size_t silent = 0;
+    // When the first instance of an outage is due, all others have been silent for two thirds of their TTL.
+    void Add(absl::Duration time_left, absl::Duration ttl) {
+      ++instances;
+      if (ttl - time_left >= listing_limits::LateAfter(ttl)) ++silent;
+    }
     bool is_mostly_silent() const { return 2 * silent > instances; }
   };
-  using Counts = absl::flat_hash_map<int64_t, Count>;  // by TTL in seconds
-
-  // Clients renew after a third of the TTL. When the first instance of an outage is due, all others have
-  // therefore been silent for two thirds.
-  static bool IsSilent(absl::Duration time_left, int64_t ttl_s) {
-    return time_left <= absl::Milliseconds(400) * ttl_s;
-  }
+  using Counts = absl::flat_hash_map<absl::Duration, Count>;  // by TTL
 
   explicit MassSilence(absl::Duration longest_wait) : longest_wait_(longest_wait) {}
 
   // Returns true if a wait has ended.
   bool Update(Counts counts, absl::Duration now);
-  // An instance is due. Returns the latest end of its wait, or nullopt if it may expire now.
-  std::optional<absl::Duration> OnDue(int64_t ttl_s, absl::Duration now);
+  // An instance is due, which may begin a wait. Returns WaitEnds().
+  absl::Duration OnDue(absl::Duration ttl, absl::Duration now);
 
-  bool Waits(int64_t ttl_s) const;
+  // The latest end of the wait, or listing_limits::kNever if instances with this TTL do not wait.
+  absl::Duration WaitEnds(absl::Duration ttl) const;
   // False while some TTL is not in the normal state. Update() must then be called regularly.
   bool is_normal() const { return states_.empty(); }
   // The silent instances whose expiry waits.
@@ -58,15 +58,15 @@ class MassSilence {
     bool is_spent = false;
   };
 
-  Count CountOf(int64_t ttl_s) const;
-  bool MostAreSilent(int64_t ttl_s) const { return CountOf(ttl_s).is_mostly_silent(); }
+  Count CountOf(absl::Duration ttl) const;
+  bool MostAreSilent(absl::Duration ttl) const { return CountOf(ttl).is_mostly_silent(); }
 
   absl::Duration longest_wait_;
   Counts counts_;
   Count total_;
-  absl::btree_map<int64_t, State> states_;
+  absl::btree_map<absl::Duration, State> states_;
 };
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CORE_LEASE_MASS_SILENCE_H_
+#endif  // CAIRN_SERVER_SERVICES_LISTING_MASS_SILENCE_H_

@@ -1,30 +1,19 @@
-#include "server/services/health/taken_addresses.h"
+#include "server/services/listing/taken_addresses.h"
 
 #include <xxhash.h>
 
 #include <algorithm>
 
-#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
-#include "server/services/health/witness.h"
+#include "server/services/listing/limits.h"
+#include "server/services/listing/listed.h"
 
 namespace cairn::server {
 namespace {
 
 // This covers the usual time from a death until its verdict.
 constexpr absl::Duration kArrivalMemory = absl::Minutes(5);
-// Instances that share a port register at about the same time.
-constexpr absl::Duration kRegisteredTogether = absl::Seconds(1);
 constexpr absl::Duration kTimeToEndHold = absl::Seconds(10);
-
-absl::InlinedVector<uint64_t, 2> PlacesOf(const v1::Instance& instance) {
-  absl::InlinedVector<uint64_t, 2> places;
-  const std::string host = absl::StrCat(instance.namespace_(), " ", instance.address());
-  for (const v1::Port& port : instance.ports())
-    places.push_back(XXH3_64bits_withSeed(host.data(), host.size(),
-                                          2 * port.number() + (port.protocol() == "udp" ? 1 : 0)));
-  return places;
-}
 
 bool ShowsFailure(const CatalogInstance* instance) {
   return instance != nullptr &&
@@ -41,6 +30,15 @@ uint64_t OwnPlace(uint64_t place, const v1::Instance& instance) {
 }
 
 }  // namespace
+
+Places PlacesOf(const v1::Instance& instance) {
+  Places places;
+  const std::string host = absl::StrCat(instance.namespace_(), " ", instance.address());
+  for (const v1::Port& port : instance.ports())
+    places.push_back(XXH3_64bits_withSeed(host.data(), host.size(),
+                                          2 * port.number() + (port.protocol() == "udp" ? 1 : 0)));
+  return places;
+}
 
 void TakenAddresses::Remember(Place place, Place own) {
   taken_at_[place] = {kernel_.loop().Now(), own};
@@ -71,8 +69,9 @@ void TakenAddresses::OnChanged(const InstanceChanged& change) {
     }
   }
   // The leader asks nobody about an expiry that may not wait.
-  if (instance.expired() && !before.expired() && kernel_.leader() == kernel_.self())
-    NoteIfTaken(instance, absl::Seconds(instance.ttl_s()));
+  if (instance.expired() && !before.expired() && kernel_.leader() == kernel_.self() &&
+      IsTaken(instance, absl::Seconds(instance.ttl_s())))
+    PreventHold(instance);
   ProposeSoon();
 }
 
@@ -98,16 +97,18 @@ void TakenAddresses::Tick() {
   ProposeSoon();
 }
 
-bool TakenAddresses::NoteIfTaken(const v1::Instance& instance, absl::Duration silent_for) {
-  const absl::Duration since = kernel_.loop().Now() - silent_for + kRegisteredTogether;
+bool TakenAddresses::IsTaken(const v1::Instance& instance, absl::Duration silent_for) const {
+  const absl::Duration since = kernel_.loop().Now() - silent_for + listing_limits::kRegisteredTogether;
   if (arrivals_.empty() || arrivals_.back().second <= since) return false;
-  const bool is_taken = std::ranges::any_of(PlacesOf(instance), [&](Place place) {
+  return std::ranges::any_of(PlacesOf(instance), [&](Place place) {
     const auto found = taken_at_.find(place);
     return found != taken_at_.end() && found->second.at > since &&
            found->second.own != OwnPlace(place, instance);
   });
-  if (is_taken) Note(RecordKeyOf(instance), /*is_known_to_all=*/false);
-  return is_taken;
+}
+
+void TakenAddresses::PreventHold(const v1::Instance& instance) {
+  Note(RecordKeyOf(instance), /*is_known_to_all=*/false);
 }
 
 void TakenAddresses::Note(const std::string& record_key, bool is_known_to_all) {

@@ -2,40 +2,38 @@
 // a crowd of clients still queues for the remaining members. All times are the leader's counted time.
 //
 // Thread safety: core loop only.
-#ifndef CAIRN_SERVER_CORE_LEASE_MEMBER_LOSS_H_
-#define CAIRN_SERVER_CORE_LEASE_MEMBER_LOSS_H_
+#ifndef CAIRN_SERVER_SERVICES_LISTING_MEMBER_LOSS_H_
+#define CAIRN_SERVER_SERVICES_LISTING_MEMBER_LOSS_H_
 
 #include <cstddef>
 
 #include "absl/time/time.h"
-#include "server/loop/expiry_judge.h"
+#include "server/core/lease/expiry_policy.h"
 
 namespace cairn::server {
 
 class MemberLoss {
  public:
-  using Times = HeartbeatClock::Times;
-
   // The loss delays only the instances with a deadline after `spares_after`.
   MemberLoss(absl::Duration at, absl::Duration spares_after, absl::Duration longest_delay)
       : at_(at), spares_after_(spares_after), longest_delay_(longest_delay) {}
 
   // Never before the instance's deadline.
-  absl::Duration WaitsUntil(const Times& instance) const;
+  absl::Duration WaitsUntil(const LeaseTimes& instance) const;
   bool IsOver(absl::Duration now) const { return waits_from_ + longest_delay_ < now; }
 
   // True if the instance is late, and has not yet renewed steadily since the loss or its last late return.
-  bool IsStraggler(const Times& instance, absl::Duration now) const;
+  bool IsStraggler(const LeaseTimes& instance, absl::Duration now) const;
   // `instance` has the times from before this heartbeat.
-  void OnHeartbeat(const Times& instance, absl::Duration now);
+  void OnHeartbeat(const LeaseTimes& instance, absl::Duration now);
 
   // A client can get a heartbeat through, give up before the answer, and queue again. Many such relapses show
   // a crowd even before any of them returns. Each relapse extends the wait at most once.
-  bool HasRelapsed(const Times& instance, absl::Duration now) const;
+  bool HasRelapsed(const LeaseTimes& instance, absl::Duration now) const;
   void OnRelapsesCounted(size_t count, absl::Duration now);
 
  private:
-  absl::Duration FreshTtl(const Times& instance) const;
+  absl::Duration FreshTtl(const LeaseTimes& instance) const;
   void RestartWait(absl::Duration now);
 
   absl::Duration at_;
@@ -48,4 +46,4 @@ class MemberLoss {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CORE_LEASE_MEMBER_LOSS_H_
+#endif  // CAIRN_SERVER_SERVICES_LISTING_MEMBER_LOSS_H_

@@ -1,30 +1,27 @@
-// A live sibling is a witness: it shows that members can see life, so a silent instance is really dead.
-// ttl_witnesses.h and check_witnesses.h look for witnesses.
-#ifndef CAIRN_SERVER_SERVICES_HEALTH_WITNESS_H_
-#define CAIRN_SERVER_SERVICES_HEALTH_WITNESS_H_
+// Small questions about an instance of the catalog.
+#ifndef CAIRN_SERVER_SERVICES_LISTING_LISTED_H_
+#define CAIRN_SERVER_SERVICES_LISTING_LISTED_H_
 
-#include <algorithm>
-#include <cstddef>
-#include <string>
+#include <cstdint>
 
+#include "absl/container/inlined_vector.h"
 #include "proto/internal/registry.pb.h"
 #include "server/services/registry/catalog.h"
 #include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
 
-// In a smaller service, any failure would be a mass failure.
-inline constexpr size_t kFewestToHold = 3;
-
-// One witness is enough, unless over nine tenths of the listed instances, and at least 20, would leave. The
-// few that bypass a broken proxy could not bear all traffic.
-inline size_t WitnessesNeeded(size_t listed) {
-  return listed <= 20 ? 1 : std::min(listed - 19, (listed + 9) / 10);
-}
-
 inline bool IsListed(const CatalogInstance& instance) { return storage::IsHealthy(instance.shown.state()); }
 inline bool IsListedOnMerit(const CatalogInstance& instance) {
   return IsListed(instance) && !instance.shown.held();
+}
+
+// A lease that has run out appears as 0.
+inline absl::InlinedVector<int64_t, 2> HeartbeatLeasesOf(const CatalogInstance& instance) {
+  absl::InlinedVector<int64_t, 2> leases;
+  if (instance.lease != 0) leases.push_back(instance.shown.expired() ? 0 : instance.lease);
+  for (const CatalogTtlCheck& check : instance.ttl_checks) leases.push_back(check.lease);
+  return leases;
 }
 
 inline ServiceName ServiceNameOf(const v1::Instance& instance) {
@@ -42,4 +39,4 @@ inline internal::InstanceKey KeyOfGeneration(const v1::Instance& instance) {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_SERVICES_HEALTH_WITNESS_H_
+#endif  // CAIRN_SERVER_SERVICES_LISTING_LISTED_H_

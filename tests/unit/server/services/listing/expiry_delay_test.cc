@@ -5,14 +5,14 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "server/core/lease/lessor.h"
+#include "server/services/listing/expiry_driver.h"
 #include "tests/unit/fake_loop.h"
 
 namespace cairn::server {
 namespace {
 
 // Instances have the ids -1, -2 and so on, and a TTL of 10 s.
-class ExpiryDelayTest : public ::testing::Test {
+class ExpiryDelayTest : public ::testing::Test, private ExpirySources {
  protected:
   void Lead(const std::vector<storage::LeaseInfo>& leases = {}) {
     lessor_.BecomeLeader(raft::Term(1), leases, absl::ZeroDuration());
@@ -54,15 +54,16 @@ class ExpiryDelayTest : public ::testing::Test {
     return ids;
   }
 
+  bool IsHeartbeat(storage::LeaseId id) override { return !exact_.contains(id.value()); }
+  bool HasSession(storage::LeaseId id) override { return with_session_.contains(id.value()); }
+  bool MayLogDelay() override { return may_log_delay_; }
+
   FakeLoop clock_;
   std::set<int64_t> exact_;  // internal leases of something else, such as a session
   std::set<int64_t> with_session_;
   bool may_log_delay_ = true;
-  Lessor lessor_{
-      clock_,
-      {.is_heartbeat = [this](storage::LeaseId id) { return !exact_.contains(id.value()); },
-       .has_dependants = [this](storage::LeaseId id) { return with_session_.contains(id.value()); },
-       .may_log_delay = [this] { return may_log_delay_; }}};
+  Lessor lessor_{clock_, {}};
+  ExpiryDriver driver_{clock_, lessor_, *this, absl::Minutes(1)};
   int tick_ = 0;
   std::map<int64_t, double> expired_at_;
 };
@@ -71,10 +72,10 @@ TEST_F(ExpiryDelayTest, AFleetOutlastsAnOutageOfSeveralTtls) {
   LeadFleet(60);
   Run(20, 60);
   Run(40, 0);
-  EXPECT_EQ(lessor_.awaited_instances(), 60U);
+  EXPECT_EQ(lessor_.awaited(), 60U);
   Run(100, 60);
   EXPECT_TRUE(expired_at_.empty());
-  EXPECT_EQ(lessor_.awaited_instances(), 0U);
+  EXPECT_EQ(lessor_.awaited(), 0U);
 }
 
 TEST_F(ExpiryDelayTest, TheRestHasOneTtlAfterMostAreBack) {
@@ -122,23 +123,23 @@ TEST_F(ExpiryDelayTest, OtherLeasesKeepTheirTimeAndDoNotCountAsSilent) {
   Grant(-31);
   Run(5, 0);
   with_session_.insert(-30);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   Run(30, 0);
   EXPECT_EQ(expired_at_.size(), 42U);
   EXPECT_EQ(expired_at_.at(-31), 10);
   EXPECT_EQ(expired_at_.at(1), 10);
   EXPECT_EQ(expired_at_.at(-30), 10);
-  EXPECT_EQ(lessor_.awaited_instances(), 29U);
+  EXPECT_EQ(lessor_.awaited(), 29U);
 }
 
 TEST_F(ExpiryDelayTest, EachLossGivesAFreshTtlToThoseThatWereStillAlive) {
   LeadFleet(2);
   Run(9, 0);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   Run(6, 0);
   lessor_.Renew(storage::LeaseId(-1));
   Run(3, 0);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   Run(20, 0);
   EXPECT_EQ(expired_at_, (std::map<int64_t, double>{{-1, 28}, {-2, 19}}));
 }
@@ -147,7 +148,7 @@ TEST_F(ExpiryDelayTest, ALongTtlGetsHalfAMinute) {
   Lead();
   Grant(-1, /*ttl_s=*/100);
   Run(99, 0);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   Run(40, 0);
   EXPECT_EQ(expired_at_.at(-1), 129);
 }
@@ -186,7 +187,7 @@ TEST_F(ExpiryDelayTest, ASecondOutageGetsItsOwnTime) {
 TEST_F(ExpiryDelayTest, TheWaitAfterALossLastsWhileACrowdIsStillReturning) {
   LeadFleet(3001);
   Run(5, 3001);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   for (int back = 2100; back <= 3000; back += 100) Run(3, back);
   EXPECT_TRUE(expired_at_.empty());
   Run(10, 3000);
@@ -196,7 +197,7 @@ TEST_F(ExpiryDelayTest, TheWaitAfterALossLastsWhileACrowdIsStillReturning) {
 TEST_F(ExpiryDelayTest, InstancesThatDieWithAMemberLeaveAfterOneTtlDespiteAFewStragglers) {
   LeadFleet(3000);
   Run(5, 3000);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   Run(6.5, 2000);
   Run(3.5, 2099);
   EXPECT_EQ(expired_at_.size(), 901U);
@@ -205,7 +206,7 @@ TEST_F(ExpiryDelayTest, InstancesThatDieWithAMemberLeaveAfterOneTtlDespiteAFewSt
 TEST_F(ExpiryDelayTest, AnInstanceThatGotThroughOnceStillWaitsForTheCrowd) {
   LeadFleet(3001);
   Run(5, 3001);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   Run(3, 2000);
   lessor_.Renew(storage::LeaseId(-3001));
   for (int back = 2100; back <= 3000; back += 100) Run(3, back);
@@ -221,7 +222,7 @@ TEST_F(ExpiryDelayTest, ACrowdInWhichEveryInstanceGotThroughOnceIsStillACrowd) {
       expired_at_.clear();
       LeadFleet(1001);
       Run(10, 1001);
-      lessor_.OnMemberLost();
+      lessor_.policy()->OnMemberLost();
       Run(through_after, 600);
       RenewOnce(601, 1001);
       Run(returns_after, 600);
@@ -236,7 +237,7 @@ TEST_F(ExpiryDelayTest, ACrowdInWhichEveryInstanceGotThroughOnceIsStillACrowd) {
 TEST_F(ExpiryDelayTest, InstancesThatNeverGotThroughWaitWithThoseThatDid) {
   LeadFleet(1000);
   Run(10, 1000);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   Run(2, 600);
   RenewOnce(601, 900);
   Run(12, 600);
@@ -248,7 +249,7 @@ TEST_F(ExpiryDelayTest, ACrowdWithALongTtlGetsHalfAMinuteAfterItsLastHundred) {
   Lead();
   for (int i = 1; i <= 701; ++i) Grant(-i, /*ttl_s=*/90);
   Run(10, 600);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   Run(70, 600);
   RenewOnce(601, 700);
   Run(40, 700);
@@ -264,7 +265,7 @@ TEST_F(ExpiryDelayTest, OnlyManyInstancesThatDieRightAfterALossStayForASecondTtl
   for (const auto [dead, dies_after, stays] : {Case{400, 2, 20}, Case{99, 2, 10}, Case{400, 7, 10}}) {
     LeadFleet(1000);
     Run(10, 1000);
-    lessor_.OnMemberLost();
+    lessor_.policy()->OnMemberLost();
     Run(dies_after, 1000);
     RenewOnce(1, 1000);
     const double died_at = tick_ / 10.0;
@@ -276,7 +277,7 @@ TEST_F(ExpiryDelayTest, OnlyManyInstancesThatDieRightAfterALossStayForASecondTtl
 TEST_F(ExpiryDelayTest, ADeploymentWithLateFirstHeartbeatsIsNoCrowd) {
   LeadFleet(601);
   Run(10, 601);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   for (int i = 1001; i <= 1200; ++i) Grant(-i);
   Run(7, 600);
   RenewOnce(1001, 1200);
@@ -289,7 +290,7 @@ TEST_F(ExpiryDelayTest, ClientsThatAreAlwaysSlowExtendTheWaitOnlyOnce) {
   for (int round = 0; round < 20; ++round) {
     RenewOnce(601, round <= 10 ? 1001 : 1000);
     Run(1, 600);
-    if (round == 10) lessor_.OnMemberLost();  // at 81 s
+    if (round == 10) lessor_.policy()->OnMemberLost();  // at 81 s
     Run(7, 600);
   }
   EXPECT_EQ(expired_at_, (std::map<int64_t, double>{{-1001, 98}}));
@@ -298,8 +299,8 @@ TEST_F(ExpiryDelayTest, ClientsThatAreAlwaysSlowExtendTheWaitOnlyOnce) {
 TEST_F(ExpiryDelayTest, AFleetThatKeepsMissingHeartbeatsDoesNotWaitForever) {
   LeadFleet(1000);
   for (int round = 0; round < 12; ++round) {
-    if (round == 1) lessor_.OnMemberLost();  // at 9 s
-    if (round == 9) Grant(-5000);            // at 81 s
+    if (round == 1) lessor_.policy()->OnMemberLost();  // at 9 s
+    if (round == 9) Grant(-5000);                      // at 81 s
     for (const double gap : {2.0, 7.0}) {
       Run(gap, 600);
       RenewOnce(601, 1000);
@@ -311,7 +312,7 @@ TEST_F(ExpiryDelayTest, AFleetThatKeepsMissingHeartbeatsDoesNotWaitForever) {
 TEST_F(ExpiryDelayTest, AnInstanceThatDiesAfterTheCrowdLeavesOnTime) {
   LeadFleet(3000);
   Run(5, 3000);
-  lessor_.OnMemberLost();
+  lessor_.policy()->OnMemberLost();
   for (int back = 2000; back <= 3000; back += 100) Run(3, back);
   Grant(-5000);
   Run(11, 3000);

@@ -5,13 +5,14 @@
 // no limit, because the silent instances are then probably dead.
 //
 // All times are the lessor's counted time. Thread safety: none.
-#ifndef CAIRN_SERVER_CORE_LEASE_CHECKPOINT_BUDGET_H_
-#define CAIRN_SERVER_CORE_LEASE_CHECKPOINT_BUDGET_H_
+#ifndef CAIRN_SERVER_SERVICES_LISTING_CHECKPOINT_BUDGET_H_
+#define CAIRN_SERVER_SERVICES_LISTING_CHECKPOINT_BUDGET_H_
 
 #include <algorithm>
 #include <cstddef>
 
 #include "absl/time/time.h"
+#include "server/services/listing/limits.h"
 
 namespace cairn::server {
 
@@ -24,13 +25,12 @@ class CheckpointBudget {
   // Returns false if the checkpoint must be left out.
   bool Take(absl::Duration now) {
     Advance(now);
-    return ++taken_ <= kCheckpointsPerPeriod || std::max(late_, late_before_) < kCrowd;
+    return ++taken_ <= kCheckpointsPerPeriod || std::max(late_, late_before_) < listing_limits::kCrowd;
   }
 
  private:
   static constexpr absl::Duration kPeriod = absl::Seconds(5);
   static constexpr size_t kCheckpointsPerPeriod = 10'000;
-  static constexpr size_t kCrowd = 100;
 
   void Advance(absl::Duration now) {
     if (now - began_ < kPeriod) return;
@@ -47,4 +47,4 @@ class CheckpointBudget {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CORE_LEASE_CHECKPOINT_BUDGET_H_
+#endif  // CAIRN_SERVER_SERVICES_LISTING_CHECKPOINT_BUDGET_H_

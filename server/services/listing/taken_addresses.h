@@ -4,22 +4,26 @@
 // Services may share a port, so only an instance that came after the last sign of life takes an address.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_SERVICES_HEALTH_TAKEN_ADDRESSES_H_
-#define CAIRN_SERVER_SERVICES_HEALTH_TAKEN_ADDRESSES_H_
+#ifndef CAIRN_SERVER_SERVICES_LISTING_TAKEN_ADDRESSES_H_
+#define CAIRN_SERVER_SERVICES_LISTING_TAKEN_ADDRESSES_H_
 
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "common/lifetime.h"
 #include "server/services/registry/registry_service.h"
 
 namespace cairn::server {
+
+// One hash of the namespace, the address, the number and the transport for each port of the instance.
+using Places = absl::InlinedVector<uint64_t, 2>;
+Places PlacesOf(const v1::Instance& instance);
 
 class TakenAddresses {
  public:
@@ -30,11 +34,13 @@ class TakenAddresses {
   // Call this every second.
   void Tick();
 
-  // Returns true if the address was taken during this silence. The coming failure is then not held.
-  bool NoteIfTaken(const v1::Instance& instance, absl::Duration silent_for);
+  // True if the address was taken during this silence.
+  bool IsTaken(const v1::Instance& instance, absl::Duration silent_for) const;
+  // The coming failure of the instance is not held.
+  void PreventHold(const v1::Instance& instance);
 
  private:
-  using Place = uint64_t;  // a hash of the namespace, the address, the port and its transport
+  using Place = uint64_t;
   struct Arrival {
     absl::Duration at;
     Place own;  // a hash of the place and the name of its instance
@@ -62,4 +68,4 @@ class TakenAddresses {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_SERVICES_HEALTH_TAKEN_ADDRESSES_H_
+#endif  // CAIRN_SERVER_SERVICES_LISTING_TAKEN_ADDRESSES_H_

@@ -1,0 +1,5 @@
+# What has happened to the instances of each service.
+cairn_library(cairn_history
+  SOURCES departure_log.cc event_search.cc event_store.cc event_words.cc history_exchange.cc instance_timers.cc
+          service_history.cc
+  LINK cairn_listing)

@@ -1,0 +1,176 @@
+#include "server/services/history/event_words.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "common/instance/conventions.h"
+#include "common/instance/ports.h"
+#include "common/message_text.h"
+#include "common/names/limits.h"
+#include "common/utf8.h"
+#include "storage/tables/registry/instance_record.h"
+
+namespace cairn::server {
+namespace {
+
+using Event = v1::ServiceEvent;
+using AuthorKind = storage::ChangeAuthor::Kind;
+
+constexpr size_t kEventTextBytes = 256;
+constexpr char kNoHeartbeat[] = "no heartbeat for ";
+constexpr char kHoldHasEnded[] = "its hold has ended";
+
+// Notes come from users and from checked servers, and a user's name can be any bytes.
+std::string EventText(std::string_view bytes) {
+  std::string text = MessageText(bytes);
+  if (text.size() <= kEventTextBytes) return text;
+  size_t end = kEventTextBytes - 3;
+  while (Utf8Length(std::string_view(text).substr(end)) == 0) --end;
+  return text.substr(0, end) + "...";
+}
+
+std::string WithNote(const std::string& cause, const std::string& note) {
+  return note.empty() ? cause : absl::StrCat(cause, ": ", note);
+}
+
+std::string CauseOfRegistration(const CatalogInstance& added, AuthorKind author) {
+  const v1::Instance& instance = added.whole();
+  const auto has_key = [&instance](std::string_view prefix) {
+    return std::ranges::any_of(instance.metadata(),
+                               [prefix](const auto& pair) { return pair.first.starts_with(prefix); });
+  };
+  if (has_key(meaning::kEurekaDirtyKey)) return "through Eureka's API";
+  if (author == AuthorKind::kMember) return "by its node in ZooKeeper";
+  if (has_key(registry_limits::kReservedKeyPrefix)) return "through Consul's API";
+  return "";
+}
+
+std::string CauseOfReplacement(const v1::Instance& before, const v1::Instance& after) {
+  if (before.address() != after.address() || meaning::MainPortOf(before) != meaning::MainPortOf(after))
+    return "registered again, and was at " + meaning::AddressWithPort(before);
+  if (before.version() != after.version()) return "registered again, with version " + after.version();
+  return "registered again";
+}
+
+std::string CauseOfRemoval(const v1::Instance& gone, AuthorKind author) {
+  if (author == AuthorKind::kMember) return "its node in ZooKeeper is gone";
+  if (author == AuthorKind::kClient) return "deregistered";
+  uint32_t after_s = gone.expired() ? gone.remove_after_s() : UINT32_MAX;
+  std::string why = "its TTL ran out";
+  for (int at = 0; at < std::min(gone.checks_size(), gone.check_status_size()); ++at) {
+    const v1::Check& check = gone.checks(at);
+    if (gone.check_status(at).state() != v1::INSTANCE_STATE_CRITICAL || check.remove_after_s() == 0 ||
+        check.remove_after_s() >= after_s)
+      continue;
+    after_s = check.remove_after_s();
+    why = absl::StrCat("check ", check.id(), " failed");
+  }
+  return after_s == UINT32_MAX ? "critical for too long"
+                               : absl::StrCat("critical for ", after_s, " s after ", why);
+}
+
+// Returns "" if no heartbeat and no check has changed.
+std::string CauseInHealth(const CatalogInstance& was, const CatalogInstance& is) {
+  const v1::Instance& before = was.shown;
+  const v1::Instance& after = is.shown;
+  if (after.expired() && !before.expired()) return absl::StrCat(kNoHeartbeat, after.ttl_s(), " s");
+  if (is.reported != was.reported) return WithNote("reported by the instance", after.note());
+  if (before.expired() && !after.expired()) return kHeartbeatIsBack;
+  for (int at = 0; at < std::min(before.check_status_size(), after.check_status_size()); ++at) {
+    const v1::CheckStatus& check = after.check_status(at);
+    if (check.state() == before.check_status(at).state() && was.address_is_taken == is.address_is_taken)
+      continue;
+    if (check.state() == before.check_status(at).state() && check.note() == before.check_status(at).note())
+      continue;
+    const auto reported = std::ranges::find(is.ttl_checks, check.id(), &CatalogTtlCheck::id);
+    if (reported != is.ttl_checks.end() && reported->lease == 0)
+      return absl::StrCat("check ", check.id(), " has had no heartbeat for ", after.checks(at).ttl().ttl_s(),
+                          " s");
+    return WithNote(
+        absl::StrCat("check ", check.id(), storage::IsHealthy(check.state()) ? " passes" : " fails"),
+        check.note());
+  }
+  return "";
+}
+
+std::string CauseOfState(const CatalogInstance& was, const CatalogInstance& is) {
+  const v1::Instance& before = was.shown;
+  const v1::Instance& after = is.shown;
+  if (after.draining() != before.draining())
+    return !after.draining() ? "the drain has ended" : after.note().empty() ? "drained" : after.note();
+  if (after.set_state() != before.set_state())
+    return after.set_state() == v1::INSTANCE_STATE_UNSPECIFIED ? "the state that was set by hand is cleared"
+                                                               : WithNote("set by hand", after.note());
+  if (std::string cause = CauseInHealth(was, is); !cause.empty()) return cause;
+  if (before.held()) return kHoldHasEnded;
+  // The store shows the changes of a flapping TTL late.
+  return after.expired() ? "its TTL flaps, and has run out" : "its TTL flaps, and its heartbeats are back";
+}
+
+bool HasSameMetadata(const v1::Instance& before, const v1::Instance& after) {
+  return before.metadata_size() == after.metadata_size() &&
+         std::ranges::all_of(after.metadata(), [&](const auto& pair) {
+           const auto found = before.metadata().find(pair.first);
+           return found != before.metadata().end() && found->second == pair.second;
+         });
+}
+
+struct KindAndCause {
+  Event::Kind kind = Event::KIND_UNSPECIFIED;
+  std::string cause = {};
+};
+
+KindAndCause Classify(const InstanceChanged& change, AuthorKind author) {
+  if (change.before == nullptr) return {Event::KIND_REGISTERED, CauseOfRegistration(*change.after, author)};
+  const v1::Instance& before = change.before->shown;
+  if (change.after == nullptr) return {Event::KIND_REMOVED, CauseOfRemoval(before, author)};
+  const v1::Instance& after = change.after->shown;
+  if (before.generation() != after.generation())
+    return {Event::KIND_REPLACED, CauseOfReplacement(before, after)};
+  if (after.held() && !before.held()) {
+    const std::string own = CauseInHealth(*change.before, *change.after);
+    return {Event::KIND_HELD, absl::StrCat(own.empty() ? "it has failed" : own,
+                                           "; it stays listed, because too few others are healthy")};
+  }
+  if (before.state() != after.state() || before.held() != after.held() ||
+      before.set_state() != after.set_state() ||
+      change.before->address_is_taken != change.after->address_is_taken)
+    return {Event::KIND_CHANGED, CauseOfState(*change.before, *change.after)};
+  if (after.weight() != before.weight() || after.has_weight() != before.has_weight())
+    return {Event::KIND_EDITED, absl::StrCat("weight ", after.weight())};
+  if (!HasSameMetadata(before, after)) return {Event::KIND_EDITED, "metadata"};
+  return {};
+}
+
+}  // namespace
+
+bool TellsOfExpiry(std::string_view cause) { return cause.starts_with(kNoHeartbeat); }
+
+Event EventAbout(const v1::Instance& instance, Event::Kind kind) {
+  Event event;
+  event.set_kind(kind);
+  event.set_id(instance.id());
+  event.set_address(instance.address());
+  event.set_port(meaning::MainPortOf(instance));
+  event.set_state(instance.state());
+  event.set_previous_state(instance.state());
+  return event;
+}
+
+std::optional<Event> EventOfChange(const InstanceChanged& change, const storage::ChangeAuthor* author) {
+  const auto [kind, cause] = Classify(change, author == nullptr ? AuthorKind::kClient : author->kind);
+  if (kind == Event::KIND_UNSPECIFIED) return std::nullopt;
+  Event event = EventAbout((change.after != nullptr ? change.after : change.before)->shown, kind);
+  if (change.after == nullptr) event.clear_state();
+  event.set_previous_state(change.before == nullptr ? v1::INSTANCE_STATE_UNSPECIFIED
+                                                    : change.before->shown.state());
+  event.set_cause(EventText(cause));
+  // One instance's command can begin or end the holds of its siblings, which that user has not asked for.
+  const bool is_side_effect = kind == Event::KIND_HELD || cause == kHoldHasEnded;
+  if (author != nullptr && !is_side_effect) event.set_user(EventText(author->user));
+  return event;
+}
+
+}  // namespace cairn::server

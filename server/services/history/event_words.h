@@ -1,0 +1,30 @@
+// Turns a change of an instance into an event with its cause.
+//
+// Thread safety: pure functions.
+#ifndef CAIRN_SERVER_SERVICES_HISTORY_EVENT_WORDS_H_
+#define CAIRN_SERVER_SERVICES_HISTORY_EVENT_WORDS_H_
+
+#include <optional>
+#include <string_view>
+
+#include "proto/cairn/v1/registry.pb.h"
+#include "server/services/registry/catalog.h"
+#include "storage/mvcc/store.h"
+
+namespace cairn::server {
+
+inline constexpr char kHeartbeatIsBack[] = "its heartbeats are back";
+// True for the cause of an event in which the instance's own TTL has expired.
+bool TellsOfExpiry(std::string_view cause);
+
+// Fills the instance's id, address, port and both states.
+v1::ServiceEvent EventAbout(const v1::Instance& instance, v1::ServiceEvent::Kind kind);
+
+// Returns nothing for a change that callers do not notice. The event lacks its time, its revision, its
+// service and the counts. `author` may be null.
+std::optional<v1::ServiceEvent> EventOfChange(const InstanceChanged& change,
+                                              const storage::ChangeAuthor* author);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_HISTORY_EVENT_WORDS_H_
