@@ -428,6 +428,121 @@ paths:
               schema: {$ref: '#/components/schemas/ListInstancesResponse'}
         default:
           $ref: '#/components/responses/Error'
+  /v1/registry/history:
+    get:
+      summary: "Lists what has happened to instances, with the cause and the user."
+      operationId: getServiceHistory
+      parameters:
+        - name: namespace
+          in: query
+          description: "Empty = default. Ignored with all_namespaces."
+          schema: {type: string}
+        - name: all_namespaces
+          in: query
+          schema: {type: boolean}
+        - name: service
+          in: query
+          description: "Empty = all services."
+          schema: {type: string}
+        - name: id
+          in: query
+          description: "Exactly this id."
+          schema: {type: string}
+        - name: address
+          in: query
+          description: "Exactly this host name or IP address, without a port."
+          schema: {type: string}
+        - name: port
+          in: query
+          description: "The instance's first port."
+          schema: {type: integer, minimum: 0}
+        - name: since_ms
+          in: query
+          description: "Milliseconds since 1970."
+          schema: {type: string, format: int64}
+        - name: until_ms
+          in: query
+          description: "0 = now."
+          schema: {type: string, format: int64}
+        - name: limit
+          in: query
+          description: "The newest events up to this number. 0 = 200, at most 2000."
+          schema: {type: integer, minimum: 0}
+        - name: offset
+          in: query
+          description: "Skips so many of the newest events."
+          schema: {type: integer, minimum: 0}
+        - name: stale
+          in: query
+          description: "Answer from what this member has, also without a quorum."
+          schema: {type: boolean}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ServiceHistoryResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      summary: "Lists what has happened to instances, with the cause and the user."
+      operationId: serviceHistory
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ServiceHistoryRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ServiceHistoryResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/registry/inspect:
+    get:
+      summary: "Shows one instance with its times, and the rule that keeps it listed."
+      operationId: getInspectInstance
+      parameters:
+        - name: namespace
+          in: query
+          description: "Empty = default."
+          schema: {type: string}
+        - name: service
+          in: query
+          schema: {type: string}
+        - name: id
+          in: query
+          schema: {type: string}
+        - name: stale
+          in: query
+          description: "Answer from what this member has, also without a quorum."
+          schema: {type: boolean}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/InspectInstanceResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      summary: "Shows one instance with its times, and the rule that keeps it listed."
+      operationId: inspectInstance
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/InspectInstanceRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/InspectInstanceResponse'}
+        default:
+          $ref: '#/components/responses/Error'
   /v1/registry/subscribers:
     get:
       summary: "Who watches what, at which revision: gathered from all members."
@@ -910,6 +1025,9 @@ components:
     RegisterResult:
       type: object
       properties:
+        warning:
+          description: "The instance is registered, but its owner should log this text."
+          type: string
         code:
           description: "A google.rpc.Code; 0 = done."
           type: integer
@@ -1260,6 +1378,73 @@ components:
         more: {type: boolean}
         total: {type: integer, minimum: 0, description: "The number of all instances that meet the conditions."}
         healthy: {type: integer, minimum: 0, description: "How many of them are PASSING or WARNING, and not held."}
+    ServiceEvent:
+      type: object
+      properties:
+        timeMs: {type: string, format: int64, description: "Milliseconds since 1970."}
+        revision: {type: string, format: int64}
+        namespace: {type: string}
+        service: {type: string}
+        id: {type: string, description: "Empty if the event sums up the waits of many instances."}
+        address: {type: string}
+        port: {type: integer, minimum: 0}
+        kind: {type: string, enum: [KIND_UNSPECIFIED, KIND_REGISTERED, KIND_REPLACED, KIND_CHANGED, KIND_EDITED, KIND_WAITS, KIND_RELEASED, KIND_HELD, KIND_REMOVED]}
+        state: {$ref: '#/components/schemas/InstanceState'}
+        previousState: {$ref: '#/components/schemas/InstanceState'}
+        cause: {type: string, description: "Why, for people."}
+        user: {type: string, description: "Empty without a login, and for expiries and checks."}
+        healthy: {type: integer, minimum: 0, description: "Of the service, after the event."}
+        instances: {type: integer, minimum: 0}
+    ServiceHistoryRequest:
+      type: object
+      properties:
+        namespace: {type: string, description: "Empty = default. Ignored with all_namespaces."}
+        allNamespaces: {type: boolean}
+        service: {type: string, description: "Empty = all services."}
+        id: {type: string, description: "Exactly this id."}
+        address: {type: string, description: "Exactly this host name or IP address, without a port."}
+        port: {type: integer, minimum: 0, description: "The instance's first port."}
+        sinceMs: {type: string, format: int64, description: "Milliseconds since 1970."}
+        untilMs: {type: string, format: int64, description: "0 = now."}
+        limit: {type: integer, minimum: 0, description: "The newest events up to this number. 0 = 200, at most 2000."}
+        offset: {type: integer, minimum: 0, description: "Skips so many of the newest events."}
+        read: {$ref: '#/components/schemas/ReadOptions'}
+    ServiceHealthPoint:
+      type: object
+      properties:
+        timeMs: {type: string, format: int64}
+        healthy: {type: integer, minimum: 0}
+        instances: {type: integer, minimum: 0}
+    ServiceHistoryResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/RegistryHeader'}
+        events: {type: array, items: {$ref: '#/components/schemas/ServiceEvent'}, description: "The oldest comes first."}
+        more: {type: boolean, description: "Older events match too."}
+        completeSinceMs: {type: string, format: int64, description: "The member has every event of the searched services from this time on."}
+        nowMs: {type: string, format: int64, description: "The member's clock."}
+        points: {type: array, items: {$ref: '#/components/schemas/ServiceHealthPoint'}, description: "The size of the service over time, if the request names one."}
+    InspectInstanceRequest:
+      type: object
+      properties:
+        instance: {$ref: '#/components/schemas/InstanceId'}
+        read: {$ref: '#/components/schemas/ReadOptions'}
+    InspectInstanceResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/RegistryHeader'}
+        instance: {$ref: '#/components/schemas/Instance'}
+        nowMs: {type: string, format: int64, description: "All times are milliseconds since 1970. 0 = there is none, or it is not known."}
+        registeredMs: {type: string, format: int64, description: "Its latest registration."}
+        firstRegisteredMs: {type: string, format: int64}
+        stateSinceMs: {type: string, format: int64}
+        stateIsOlder: {type: boolean, description: "The history does not reach back to the change."}
+        lastHeartbeatMs: {type: string, format: int64}
+        keptBy: {type: string, description: "member-lost, fleet-silent, few-alive, siblings-silent or held."}
+        keptBecause: {type: string, description: "That rule, for people."}
+        keptUntilMs: {type: string, format: int64}
+        removalMs: {type: string, format: int64}
+        problem: {type: string, description: "Why the answer lacks what only the leader knows."}
     SubscribersRequest:
       type: object
       properties:

@@ -124,3 +124,22 @@ def test_html_in_services_is_shown_as_text(console, calls, watch):
     console.open("graph", **name)
     console.expect(f"{HTML}\t{HTML}\tdefault")
     console.expect(HTML, within=".web")
+
+
+def test_the_history_draws_the_healthy_count_beside_events_and_releases(console, calls):
+    calls.register(*({"service": "past", "id": name, "address": "10.9.0.1"} for name in (HTML, "stays")))
+    calls.post("/v1/config/publish", namespace="past/prod/shop", comment="a new pool", edit={"set": [{"key": "a"}]})
+    calls.post("/v1/registry/drain", instance={"service": "past", "id": HTML}, note=HTML)
+    calls.post("/v1/registry/deregister", instances=[{"service": "past", "id": HTML}])
+    console.open("service", service="past", instance="stays")
+    console.expect("Registered", "State since", within="aside")
+    console.click("History")
+    console.expect("Healthy instances", "1 of 1", "It reaches back to", "past/prod/shop", "a new pool")
+    assert console.texts("section:first-of-type tbody td:nth-of-type(3)")[:2] == ["removed", "draining"]
+    assert HTML in console.texts("tbody td")
+    assert console.script("return document.querySelectorAll('.plot .line.five').length") >= 1
+    console.check_command("cairn service history past")
+    console.open("history", address="10.9.0.1")
+    console.fill("Instance id", "stays")
+    console.expect_gone("deregistered")
+    console.expect("registered", "past")

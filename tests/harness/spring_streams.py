@@ -40,7 +40,11 @@ class Team:
     def await_end(self):
         """Returns the reason of an abort, or "completed"."""
         running, completed = 1, 2
-        wait_until(lambda: self.rollout().state != running, SECONDS, "the rollout's end", 0.2)
+        try:
+            wait_until(lambda: self.rollout().state != running, SECONDS, "the rollout's end", 0.2)
+        except TimeoutError as error:
+            error.add_note(f"{self.rollout()}{self.clients()}")
+            raise
         return "completed" if self.rollout().state == completed else self.rollout().reason
 
     def clients(self, below="prod/shop"):

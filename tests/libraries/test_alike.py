@@ -116,6 +116,24 @@ def subscribers_of(caller, service):
     return despite_elections(lambda: caller.Registry.Subscribers(service=service)).subscribers
 
 
+def test_a_second_program_with_the_same_id_is_logged_once(one, start):
+    drivers = start(one)
+    drivers("register", service="twice", key="LIBRARY")
+
+    def take_all_ids():
+        instances = instances_of(one.caller(), "twice")
+        for key in NAMES:
+            if instances[key].address == "127.0.0.1":
+                register(one.caller(), "twice", key, address="127.0.0.2", ttl_s=60)
+        return min(each.generation for each in instances.values())
+
+    text = "at 127.0.0.1 and 127.0.0.2, so callers see only one of them"
+    wait_until(lambda: take_all_ids() and all(text in log for log in drivers.logs().values()), PATIENCE, "the warnings")
+    last = one.caller().Registry.Discover(service="twice").header.revision
+    wait_until(lambda: take_all_ids() > last + 2 * len(NAMES), PATIENCE, "more registrations")
+    assert {name: log.count(text) for name, log in drivers.logs().items()} == dict.fromkeys(NAMES, 1)
+
+
 # --- Outages ---
 
 

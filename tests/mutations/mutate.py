@@ -14,7 +14,8 @@ import sys
 import tomllib
 
 AREAS = ("raft", "storage", "node", "watch", "lease", "membership", "snapshot", "integrity",
-         "space", "registry", "config", "health", "consul", "levels", "zookeeper", "member-set", "rollout")
+         "space", "registry", "config", "health", "consul", "levels", "zookeeper", "member-set", "rollout",
+         "listing")
 KINDS = {
     "expression": "({on} ? ({mutated}) : ({original}))",
     "statement": "if ({on}) {{ {mutated} }} else {{ {original} }}",

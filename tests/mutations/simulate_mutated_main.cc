@@ -1,6 +1,7 @@
 // The simulator with planted bugs in the code it runs: proof that it finds such bugs.
 #include <algorithm>
 #include <iostream>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -16,10 +17,10 @@ namespace {
 constexpr uint64_t kBudgetOfSeeds = 3000;
 
 // Only the rows that allow no miss count, because the others can miss by chance.
-bool HuntWithJudge(const Mutation& mutation, uint64_t first_seed) {
-  constexpr uint64_t kSizesAndBakes = 21;
-  for (uint64_t seed = first_seed; seed < first_seed + kSizesAndBakes; ++seed) {
-    for (const sim::JudgeRow& row : sim::RolloutRows()) {
+bool HuntWithJudge(const Mutation& mutation, std::span<const sim::JudgeRow> rows, uint64_t first_seed,
+                   uint64_t seeds) {
+  for (uint64_t seed = first_seed; seed < first_seed + seeds; ++seed) {
+    for (const sim::JudgeRow& row : rows) {
       if (row.percent_allowed > 0) continue;
       active = mutation.number;
       const std::string miss = row.run(seed);
@@ -36,7 +37,12 @@ bool HuntWithJudge(const Mutation& mutation, uint64_t first_seed) {
 
 // Each search runs in a process of its own, because a bug may end it.
 bool Hunt(const Mutation& mutation, uint64_t seeds, sim::RunOptions options) {
-  if (std::string(mutation.area) == "rollout") return HuntWithJudge(mutation, options.seed);
+  constexpr uint64_t kSizesAndBakes = 21;
+  constexpr uint64_t kListingSeeds = 40;
+  if (std::string(mutation.area) == "rollout")
+    return HuntWithJudge(mutation, sim::RolloutRows(), options.seed, kSizesAndBakes);
+  if (std::string(mutation.area) == "listing")
+    return HuntWithJudge(mutation, sim::ListingRows(), options.seed, kListingSeeds);
   options.wrong_states = mutation.wrong_states;
   options.member_set = std::string(mutation.area) == "member-set";
   options.zookeeper = std::string(mutation.area) == "zookeeper";

@@ -43,6 +43,7 @@ std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& sched
 
 bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds, bool prints_digests) {
   constexpr size_t kExplainedMisses = 3;
+  SimLoop::is_never_busy = prints_digests;
   bool holds = true;
   for (const JudgeRow& row : rows) {
     std::vector<uint64_t> missed;

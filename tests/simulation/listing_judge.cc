@@ -197,7 +197,7 @@ std::string CrowdReturns(uint64_t seed) {
   Set(dead, Truth::kSilent);
   world.LoseMember(absl::Seconds(3), /*may_freeze=*/false);
   if (seed % 2 == 0) {
-    get_through(crowd.first(5 * kBatch));
+    get_through(crowd.first(8 * kBatch));
     world.Pass(absl::Milliseconds(300));
     Set(crowd, Truth::kSilent);
     world.Pass(kTtl - kSlack);

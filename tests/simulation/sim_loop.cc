@@ -40,7 +40,7 @@ void SimLoop::Offload(absl::AnyInvocable<void()> work, absl::AnyInvocable<void()
 
 absl::Duration SimLoop::Now() const {
   absl::Duration now = std::max(scheduler_.now(), life_->busy_until);
-  if (dice_.Chance(scheduler_.now() < life_->began + kFirst ? kBusyAtFirst : kBusy)) {
+  if (!is_never_busy && dice_.Chance(scheduler_.now() < life_->began + kFirst ? kBusyAtFirst : kBusy)) {
     now += dice_.Between(absl::ZeroDuration(), kMaxBusy);
     life_->busy_until = now;
   }

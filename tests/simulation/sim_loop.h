@@ -21,6 +21,9 @@ class SimLoop final : public server::Loop {
   static constexpr absl::Duration kMaxOffload = absl::Milliseconds(5);
 
   // `rate`: how fast this member's clock runs; 1 is right.
+  // Otherwise each reading of the clock draws a number, so one more reading changes the whole run.
+  static inline bool is_never_busy = false;
+
   SimLoop(Scheduler& scheduler, Dice& dice, double rate = 1)
       : scheduler_(scheduler), dice_(dice), rate_(rate), life_(std::make_shared<Life>(scheduler)) {}
   ~SimLoop() override { Kill(); }

@@ -3,13 +3,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "server/api/shared/watch_events.h"
-#include "server/services/history/service_history.h"
 #include "server/wire/http/message_routes.h"
 
 namespace cairn::server {
 namespace {
-
-constexpr char kRegistryHint[] = "docs/openapi/registry.yaml describes what is wanted";
 
 // The id of an event is a revision. docs/http.md describes the events.
 absl::Status ResumeRegistryWatch(const std::string& last_id, cairn::v1::WatchRequest* watch) {
@@ -52,12 +49,6 @@ void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, JsonWorkers 
   routes.Read("subscribers", Rule::kServiceWrite, &Registry::Subscribers);
   router.Add("GET", "/v1/registry/watch", Rule::kServiceRead,
              WatchEvents(registry, workers.answers, ResumeRegistryWatch, HeadOfRegistryEvent));
-}
-
-void RegisterHistoryRoutes(HttpRouter& router, ServiceHistory& history, JsonWorkers workers) {
-  MessageRoutes<ServiceHistory> routes(router, history, workers, "/v1/registry/", kRegistryHint);
-  routes.Read("history", Rule::kServiceList, &ServiceHistory::History);
-  routes.Read("inspect", Rule::kServiceRead, &ServiceHistory::Inspect);
 }
 
 }  // namespace cairn::server

@@ -18,14 +18,20 @@
 
 namespace cairn::server {
 
-class ServiceHistory;
-
 // Of the calls that take batches.
 inline constexpr size_t kMaxRegistryBodyBytes = 2 << 20;
+inline constexpr char kRegistryHint[] = "docs/openapi/registry.yaml describes what is wanted";
 
 // `registry` and `worker` outlive the router.
 void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, JsonWorkers workers);
-void RegisterHistoryRoutes(HttpRouter& router, ServiceHistory& history, JsonWorkers workers);
+
+// `Past` is ServiceHistory, or a test's stand-in.
+template <typename Past>
+void RegisterHistoryRoutes(HttpRouter& router, Past& history, JsonWorkers workers) {
+  MessageRoutes<Past> routes(router, history, workers, "/v1/registry/", kRegistryHint);
+  routes.Read("history", Rule::kServiceList, &Past::History);
+  routes.Read("inspect", Rule::kServiceRead, &Past::Inspect);
+}
 
 }  // namespace cairn::server
 

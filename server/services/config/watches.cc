@@ -394,8 +394,11 @@ bool ConfigWatches::Report(const ClientReport& report) {
   for (auto client = first; client != last; ++client) {
     Client& watcher = *client->second;
     if (!watcher.Accepts(report)) continue;
-    if (request.run_id().empty() || watcher.run == ConfigRunHash(watcher.client, request.run_id()))
-      watcher.sink->OnReport();
+    const bool is_of_this_run =
+        request.run_id().empty() || watcher.run == ConfigRunHash(watcher.client, request.run_id());
+    // Behind a proxy, the watch of an earlier run can linger here while the reporting run watches elsewhere.
+    if (!is_of_this_run && watcher.identity.has_run_id) continue;
+    if (is_of_this_run) watcher.sink->OnReport();
     if (watcher.has == nullptr || watcher.has->version() != request.version()) continue;
     counted = true;
     const cairn::v1::ConfigClientState state =

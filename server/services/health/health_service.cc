@@ -296,9 +296,9 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
     if (IsAnsweredByNewcomer(watched->second, *running)) return ReportTakenAddress(watched->second, running);
     running->passed_at = kernel_.loop().Now();
     running->has_passed = true;
-    running->was_gone = false;
+    running->gone_at.reset();
   } else if (result.unreachable() || result.port_closed) {
-    running->was_gone = true;
+    running->gone_at = running->gone_at.value_or(kernel_.loop().Now());
   }
   if (result.timed_out != running->target->is_silent) {
     auto target = std::make_shared<ProbeTarget>(*running->target);
@@ -324,15 +324,17 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
 }
 
 bool HealthService::IsAnsweredByNewcomer(Watched& watched, const Running& running) {
-  if (!watched.address_is_taken && !running.was_gone) return false;
+  if (!watched.address_is_taken && !running.gone_at.has_value()) return false;
   const CatalogInstance* instance = InstanceOf(watched);
   // Heartbeats show whether their own program lives.
   if (instance == nullptr || !HeartbeatLeasesOf(*instance).empty() ||
       kernel_.store().level() < storage::Level::kCanaries)
     return false;
-  if (!watched.address_is_taken)
-    return ports_.HasNewcomer(instance->shown,
-                              running.has_passed ? std::optional(running.passed_at) : std::nullopt);
+  if (!watched.address_is_taken) {
+    return running.has_passed ? ports_.HasNewcomer(instance->shown, running.passed_at,
+                                                   running.gone_at.value_or(running.passed_at))
+                              : ports_.HasNewcomerSinceFailure(instance->shown);
+  }
   if (ports_.IsInUse(instance->shown)) {
     watched.port_free_since.reset();
     return true;

@@ -62,16 +62,20 @@ void PortUsers::OnRebuilt(const Catalog& catalog) {
   });
 }
 
-bool PortUsers::HasNewcomer(const v1::Instance& instance, std::optional<absl::Duration> last_life) const {
+const PortUsers::Use* PortUsers::UseOfFirstPort(const v1::Instance& instance) const {
   const auto found = instance.ports().empty() ? uses_.end() : uses_.find(PlacesOf(instance)[0]);
-  if (found == uses_.end() || found->second.instances < 2) return false;
-  const Use& use = found->second;
-  const absl::Duration since = last_life.value_or(use.failed_at);
-  return use.arrived_at > since && use.shared_at > since;
+  return found == uses_.end() ? nullptr : &found->second;
 }
 
-bool PortUsers::IsInUse(const v1::Instance& instance) const {
-  return !instance.ports().empty() && uses_.contains(PlacesOf(instance)[0]);
+bool PortUsers::HasNewcomer(const v1::Instance& instance, absl::Duration last_life,
+                            absl::Duration gone_at) const {
+  const Use* use = UseOfFirstPort(instance);
+  return use != nullptr && use->instances > 1 && use->arrived_at > last_life && use->shared_at > gone_at;
+}
+
+bool PortUsers::HasNewcomerSinceFailure(const v1::Instance& instance) const {
+  const Use* use = UseOfFirstPort(instance);
+  return use != nullptr && HasNewcomer(instance, use->failed_at, use->failed_at);
 }
 
 }  // namespace cairn::server

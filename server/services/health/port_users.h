@@ -6,7 +6,6 @@
 #define CAIRN_SERVER_SERVICES_HEALTH_PORT_USERS_H_
 
 #include <cstdint>
-#include <optional>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
@@ -19,11 +18,13 @@ class PortUsers {
   void OnChanged(const InstanceChanged& change, absl::Duration now);
   void OnRebuilt(const Catalog& catalog);
 
-  // True if another instance has come to the instance's first port after its last life, and the port was not
-  // shared before. Without `last_life`, it takes the time of the failure, if this member has seen that.
-  bool HasNewcomer(const v1::Instance& instance, std::optional<absl::Duration> last_life) const;
+  // True if another instance has come to the instance's first port after `last_life`, and no two were healthy
+  // there before the instance was found gone.
+  bool HasNewcomer(const v1::Instance& instance, absl::Duration last_life, absl::Duration gone_at) const;
+  // The same for a member that has not run the check before the failure. It must have seen the failure.
+  bool HasNewcomerSinceFailure(const v1::Instance& instance) const;
   // For an instance whose address is taken: true if any other instance still has its first port.
-  bool IsInUse(const v1::Instance& instance) const;
+  bool IsInUse(const v1::Instance& instance) const { return UseOfFirstPort(instance) != nullptr; }
 
  private:
   // Instances whose address is taken do not count.
@@ -34,6 +35,8 @@ class PortUsers {
     absl::Duration shared_at = absl::InfiniteDuration();    // when two were first healthy together
     absl::Duration failed_at = absl::InfiniteDuration();    // of a healthy one that has not registered since
   };
+
+  const Use* UseOfFirstPort(const v1::Instance& instance) const;
 
   absl::flat_hash_map<uint64_t, Use> uses_;  // by PlacesOf()
 };

@@ -55,7 +55,8 @@ struct RunningCheck {
 
   absl::Duration passed_at;  // the last time; an estimate until this member has seen it
   bool has_passed = false;   // at this member, since the instance's last registration
-  bool was_gone = false;     // Since `passed_at`, a run has found the port closed or the host unreachable.
+  // The first run since `passed_at` that has found the port closed or the host unreachable
+  std::optional<absl::Duration> gone_at;
   CheckDoubt doubt;
 };
 using RunningCheckPtr = std::shared_ptr<RunningCheck>;

@@ -48,6 +48,8 @@ CALLS = {
     "Discover": ("registry/discover", "service read", {"service": "web"}),
     "Pick": ("registry/pick", "service read", {"service": "web", "linearizable": True}),
     "Watch": ("registry/watch", "service read", {"service": "web"}),
+    "Inspect": ("registry/inspect", "service read", {"instance": WEB}),
+    "ServiceHistory": ("registry/history", "service read", {"service": "web"}),
     "ListServices": ("registry/services", None, {}),
     "ListInstances": ("registry/instances", None, {}),
     "GetConfig": ("config/get", "config read", {}),
@@ -91,6 +93,8 @@ class User:
         self.headers = {"Authorization": f"Bearer {token}"} if name else {}
 
     def method(self, name):
+        if name == "ServiceHistory":  # Both APIs have a method History.
+            return self.caller.Registry.History
         return getattr(self.caller.Registry if CALLS[name][0].startswith("registry") else self.caller.Config, name)
 
     def ask(self, transport, method, **fields):
@@ -239,7 +243,8 @@ def prepare(root, method):
 
 
 def test_the_table_has_every_method(cluster):
-    assert set(CALLS) == set(vars(cluster.root.Registry)) | set(vars(cluster.root.Config))
+    of_registry = {name.replace("History", "ServiceHistory") for name in vars(cluster.root.Registry)}
+    assert set(CALLS) == of_registry | set(vars(cluster.root.Config))
 
 
 @transports

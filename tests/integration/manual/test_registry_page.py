@@ -1,4 +1,4 @@
-"""The commands of docs/registry.md and health-checks.md, run as they stand, in order, against three members."""
+"""The commands of the registry's pages, run as they stand, in order, against three members."""
 
 import os
 import pathlib
@@ -9,7 +9,7 @@ from harness.api import SOURCE_ROOT
 from harness.pages import contains, read_steps
 
 
-@pytest.mark.parametrize(("page", "fewest_steps"), [("registry.md", 4), ("health-checks.md", 2)])
+@pytest.mark.parametrize(("page", "fewest_steps"), [("registry.md", 4), ("health-checks.md", 2), ("service-history.md", 3)])
 def test_every_command_of_the_page_does_what_it_says(cli, cluster, tmp_path, page, fewest_steps):
     (tmp_path / "cairn").symlink_to(pathlib.Path(cli).resolve())
     environment = {**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}", "CAIRN_ENDPOINTS": ",".join(cluster.endpoints)}

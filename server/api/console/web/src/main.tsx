@@ -19,6 +19,7 @@ import { LoginPage } from "./pages/login";
 import { OverviewPage } from "./pages/overview";
 import { RolloutPage } from "./pages/rollout";
 import { ServicePage } from "./pages/service";
+import { HistoryPage } from "./pages/service_history";
 import { ServicesPage } from "./pages/services";
 import { UsagePage } from "./pages/usage";
 import { XdsPage } from "./pages/xds";
@@ -43,6 +44,7 @@ const PAGES = new Map<string, FunctionComponent<{ params: Params }>>([
   ["services", ServicesPage],
   ["service", ServicePage],
   ["instances", InstancesPage],
+  ["history", HistoryPage],
   ["graph", DependenciesPage],
   ["xds", XdsPage],
   ["configs", ConfigsPage],

@@ -205,7 +205,14 @@ std::string Pattern(const std::string& path) {
   return path.substr(0, path.find('{')) + (path.find('{') == std::string::npos ? "" : "*");
 }
 
+struct UnusedHistory {
+  void History(const Caller&, v1::ServiceHistoryRequest, Registry::Done<v1::ServiceHistoryResponse>) {}
+  void Inspect(const Caller&, v1::InspectInstanceRequest, Registry::Done<v1::InspectInstanceResponse>) {}
+};
+
 TEST_F(RegistryRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
+  UnusedHistory history;
+  RegisterHistoryRoutes(router_, history, {worker_, worker_});
   RegisterPlainRegistry(router_, registry_, [] { return false; }, [] { return false; });
   const formats::Node description = formats::LoadYamlFile(test_paths::InSource("docs/openapi/registry.yaml"));
   std::set<std::pair<std::string, std::string>> described;

@@ -156,3 +156,62 @@ export function findInstances(request: InstanceSearch) {
     allNamespaces: !request.namespace,
   });
 }
+
+export interface ServiceEvent extends ServiceName {
+  timeMs: string;
+  id: string;
+  address: string;
+  port: number;
+  kind: string;
+  state: string;
+  cause: string;
+  user: string;
+  healthy: number;
+  instances: number;
+}
+
+export interface HealthPoint {
+  timeMs: string;
+  healthy: number;
+  instances: number;
+}
+
+export interface ServiceHistory {
+  /** The oldest comes first. */
+  events: ServiceEvent[];
+  more: boolean;
+  completeSinceMs: string;
+  nowMs: string;
+  points: HealthPoint[];
+}
+
+interface EventSearch extends ServiceName {
+  id: string;
+  address: string;
+  port: number;
+  sinceMs: number;
+  offset: number;
+  limit: number;
+}
+
+/** Returns one page of events, counted from the newest. An empty namespace or service means all. */
+export function serviceHistory(request: EventSearch): Promise<ServiceHistory> {
+  return registry("history", { ...request, allNamespaces: !request.namespace });
+}
+
+/** A time of "0" means that there is none, or that it is not known. */
+export interface InstanceTimes {
+  nowMs: string;
+  registeredMs: string;
+  stateSinceMs: string;
+  stateIsOlder: boolean;
+  lastHeartbeatMs: string;
+  keptBecause: string;
+  keptUntilMs: string;
+  removalMs: string;
+  problem: string;
+}
+
+export function instanceTimes({ namespace, service, id }: Instance): Promise<InstanceTimes> {
+  return registry("inspect", { instance: { namespace, service, id } });
+}

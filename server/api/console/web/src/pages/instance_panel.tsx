@@ -1,7 +1,8 @@
 // The details and actions of one instance.
-import { type Check, type Instance, registry } from "../api/registry";
+import { useQuery } from "../api/query";
+import { type Check, type Instance, instanceTimes, registry } from "../api/registry";
 import { cairn } from "../command";
-import { duration, lastWord } from "../format";
+import { duration, lastWord, time } from "../format";
 import { go, href, hrefWith } from "../route";
 import { Action } from "../ui/action";
 import { Facts, State } from "../ui/parts";
@@ -70,6 +71,35 @@ function InstanceActions({ instance }: { instance: Instance }) {
   );
 }
 
+/** Shows nothing while the member cannot tell, because the rest of the panel is still right. */
+function Times({ instance }: { instance: Instance }) {
+  const { namespace, service, id } = instance;
+  const times = useQuery([namespace, service, id], () => instanceTimes(instance)).data;
+  if (!times) return null;
+  const moment = (ms: string, before = "") => {
+    const ago = (Number(times.nowMs) - Number(ms)) / 1000;
+    return Number(ms) ? `${before}${time(ms)}, ${ago < 0 ? `in ${duration(-ago)}` : `${duration(ago)} ago`}` : "";
+  };
+  return (
+    <Facts
+      facts={[
+        ["Stays listed", times.keptBecause && `because ${times.keptBecause}`],
+        ["Until", moment(times.keptUntilMs, "at most ")],
+        ["Registered", moment(times.registeredMs)],
+        ["State since", moment(times.stateSinceMs, times.stateIsOlder ? "before " : "")],
+        ["Last heartbeat", moment(times.lastHeartbeatMs) || times.problem],
+        ["Removal", times.keptBecause ? "" : moment(times.removalMs)],
+        [
+          "History",
+          <a key="history" href={href("history", { namespace, service, id })}>
+            Events of this instance
+          </a>,
+        ],
+      ]}
+    />
+  );
+}
+
 export function InstanceDetails({ instance }: { instance: Instance }) {
   const ports = instance.ports.map(({ name, number, protocol }) => [number, name, protocol].filter(Boolean).join(" "));
   return (
@@ -98,6 +128,7 @@ export function InstanceDetails({ instance }: { instance: Instance }) {
         </ul>
       )}
       <InstanceActions instance={instance} />
+      <Times instance={instance} />
       <Facts
         facts={[
           [

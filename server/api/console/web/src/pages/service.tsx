@@ -86,6 +86,9 @@ export function ServicePage({ params }: { params: Params }) {
         lead={summary !== undefined && !query.error && <Health summary={summary} />}
         command={cairn("service discover", [service], namespaceFlag(namespace))}
       >
+        <a class="btn" href={href("history", name)}>
+          History
+        </a>
         <a class="btn" href={href("graph", name)}>
           Dependencies
         </a>
@@ -94,7 +97,11 @@ export function ServicePage({ params }: { params: Params }) {
         </a>
         <RegisterAction {...name} />
       </Head>
-      {details === null && <Warning>The instance {id} is not registered.</Warning>}
+      {details === null && (
+        <Warning>
+          The instance {id} is not registered. <a href={href("history", { ...name, id })}>Its history</a> may say why.
+        </Warning>
+      )}
       <div class={details ? "split" : undefined}>
         <div class="sections">
           <section class="sec">

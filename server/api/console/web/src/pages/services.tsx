@@ -147,6 +147,9 @@ export function ServicesPage({ params }: { params: Params }) {
         <a class="btn" href={href("instances")}>
           Find a host
         </a>
+        <a class="btn" href={href("history")}>
+          History
+        </a>
         <a class="btn" href={href("graph")}>
           Dependencies
         </a>

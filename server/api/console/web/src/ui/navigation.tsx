@@ -11,7 +11,7 @@ import { Icon, State } from "./parts";
 export const MENU = [
   { page: "overview", label: "Overview", key: "o", icon: "cairn" },
   { page: "load", label: "Load", key: "l", below: ["usage"] },
-  { page: "services", label: "Services", key: "s", icon: "service", below: ["service"] },
+  { page: "services", label: "Services", key: "s", icon: "service", below: ["service", "history"] },
   { page: "instances", label: "Instances", key: "i" },
   { page: "graph", label: "Dependencies", key: "g" },
   { page: "xds", label: "xDS", key: "x" },

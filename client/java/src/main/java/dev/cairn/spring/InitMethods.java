@@ -4,6 +4,7 @@ import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
@@ -15,21 +16,25 @@ import org.springframework.util.ReflectionUtils;
 final class InitMethods {
   private InitMethods() {}
 
-  /** Adds them behind the steps of {@code setters}, and behind the undoing of those steps. */
-  static void planAround(Runnable setters, Object bean, Set<String> keys, Plan plan) {
+  /**
+   * Adds them behind the steps of {@code setters}, and behind the undoing of those steps. Returns
+   * the keys that the setters bind.
+   */
+  static Set<String> planAround(Supplier<Set<String>> setters, Object bean, Plan plan) {
     List<Method> inits = methodsOf(bean, "PostConstruct", "afterPropertiesSet");
     // Do not start a bean twice that must be stopped, or that belongs to Spring.
     boolean mayRunAgain =
         methodsOf(bean, "PreDestroy", "destroy|close|shutdown").isEmpty()
             && !bean.getClass().getName().startsWith("org.springframework.");
-    if (!inits.isEmpty() && !mayRunAgain) {
-      plan.needsRestart(keys);
-      inits.clear();
-    }
-    Runnable run = () -> inits.forEach(method -> Setters.call(method, bean));
+    List<Method> repeated = mayRunAgain ? inits : List.of();
+    Runnable run = () -> repeated.forEach(method -> Setters.call(method, bean));
     plan.add(() -> {}, run);
-    setters.run();
+    Set<String> bound = setters.get();
     plan.add(run, () -> {});
+    if (repeated.size() < inits.size()) {
+      plan.needsRestart(bound);
+    }
+    return bound;
   }
 
   /** Those of a superclass come first. */

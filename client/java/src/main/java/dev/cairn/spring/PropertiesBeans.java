@@ -77,11 +77,7 @@ final class PropertiesBeans {
     // Ask for it again, because Spring's own refresh can replace the object behind a proxy.
     Object shown = context.isSingleton(name) ? context.getBean(name) : bean.getInstance();
     Object live = Objects.requireNonNullElse(AopProxyUtils.getSingletonTarget(shown), shown);
-    // Boot reads most of its own settings once, such as server.port.
-    boolean needsRestart =
-        live instanceof Map
-            || live instanceof Collection
-            || live.getClass().getName().startsWith("org.springframework.boot.");
+    boolean needsRestart = live instanceof Map || live instanceof Collection;
     if (noted.defaults() == null) {
       context
           .getBeanProvider(LiveValues.class)
@@ -92,8 +88,13 @@ final class PropertiesBeans {
       Setters setters =
           new Setters(
               change, plan, originalsByBean.computeIfAbsent(name, unused -> new HashMap<>()));
-      InitMethods.planAround(
-          () -> setters.plan(prefixOf(bean), live, before, after), live, keys, plan);
+      Set<String> bound =
+          InitMethods.planAround(() -> setters.plan(prefixOf(bean), live, before, after), live, plan);
+      // Boot reads most of its own settings once, such as server.port. Other keys below the same
+      // prefix belong to another bean, as those of Hikari do.
+      if (live.getClass().getName().startsWith("org.springframework.boot.")) {
+        plan.needsRestart(bound);
+      }
       StaticSetters.namesIn(after.getClass(), prefixOf(bean))
           .forEach(each -> plan.needsRestart(change.keysAt(each)));
     }

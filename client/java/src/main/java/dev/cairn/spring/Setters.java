@@ -23,8 +23,11 @@ import org.springframework.util.StringUtils;
  *     restores it.
  */
 record Setters(Change change, Plan plan, Map<ConfigurationPropertyName, Object> originals) {
-  /** Like Boot's binder, this also uses accessors that are not public. */
-  void plan(ConfigurationPropertyName prefix, Object live, Object before, Object after) {
+  /**
+   * Like Boot's binder, this also uses accessors that are not public. Returns the changed keys for
+   * which the bean has a property.
+   */
+  Set<String> plan(ConfigurationPropertyName prefix, Object live, Object before, Object after) {
     Set<String> withoutGetter = new HashSet<>();
     Set<String> planned = new HashSet<>();
     for (Method method :
@@ -43,6 +46,8 @@ record Setters(Change change, Plan plan, Map<ConfigurationPropertyName, Object> 
     }
     withoutGetter.removeAll(planned);
     plan.needsRestart(withoutGetter);
+    planned.addAll(withoutGetter);
+    return planned;
   }
 
   private void planProperty(
