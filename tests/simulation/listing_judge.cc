@@ -184,7 +184,7 @@ std::string LostMemberRemovesNone(uint64_t seed) {
 // again.
 std::string CrowdReturns(uint64_t seed) {
   constexpr absl::Duration kTtl = absl::Seconds(10);
-  constexpr size_t kBatch = 30;
+  constexpr size_t kBatch = 45;  // a second, so that well over 100 return within the first fresh TTL
   ListingWorld world(seed, {.fewest = 2000, .most = 2000, .is_one_fleet = true, .period = kTtl});
   const Service& service = world.services()[0];
   const Instances crowd = Instances(service.instances).first(30 * kBatch);

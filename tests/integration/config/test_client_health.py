@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from harness import wait_until
 from harness.agent import Agent
-from harness.auth import AuthCluster
+from harness.auth import AuthCluster, change
 from harness.consul import ConsulApi
 from harness.logins import Cairn
 
@@ -138,3 +138,24 @@ def test_the_guard_finds_a_service_by_its_id_in_consul(cairn, agent, cluster):
     cairn("config", "rollout", "watch", name, "--until-applied")
     consul.put("agent/check/fail/service:web-1")
     assert "1 of 1 instances of web became unhealthy" in cairn("config", "rollout", "watch", name, code=3)
+
+
+def test_a_report_passes_the_lingering_watch_of_an_earlier_run(server):
+    name = "lingers/prod/shop"
+    with AuthCluster(server, members=2) as two:
+        config = two.caller(0).Config
+        change(config.Publish, namespace=name, edit={"set": [{"key": "pool", "value": "5"}]})
+        version = config.GetConfig(namespace=name).version
+        watches = [
+            two.caller(member).Config.WatchConfig.stream(namespace=name, client={"id": "a", "run_id": run})
+            for member, run in enumerate(["earlier", "later"])
+        ]
+
+        def members_with_report():
+            config.ReportConfig(namespace=name, client_id="a", run_id="later", version=version)
+            return [each.member_id for each in config.ListConfigClients(namespace=name).clients if each.state]
+
+        for watch in watches:
+            next(watch)
+        later = two.caller(1).Registry.ListServices().header.member_id
+        assert wait_until(members_with_report, SECONDS, "the report") == [later]
