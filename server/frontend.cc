@@ -124,7 +124,8 @@ void AddIdConflicts(const IdConflicts& conflicts, const Visible& visible, absl::
     finding.set_severity(v1::Finding::WARNING);
     finding.set_check("instance-id");
     finding.set_text(conflict->Text());
-    finding.set_next_step("give each program its own id, or none: it then defaults to the address and port");
+    finding.set_next_step(
+        "give each program its own id. Without one, the libraries use its address and port");
   }
 }
 
@@ -207,7 +208,8 @@ void Frontend::Close(absl::Duration grace, absl::AnyInvocable<void()> done) {
   health_checks_.Stop();
   registry_.Stop();
   config_.Stop();
-  listeners_.Stop(grace, std::move(done));
+  listeners_.Stop(grace,
+                  [this, done = std::move(done)]() mutable { history_.AwaitReaders(std::move(done)); });
 }
 
 void Frontend::AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done) {

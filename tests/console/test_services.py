@@ -134,7 +134,7 @@ def test_the_history_draws_the_healthy_count_beside_events_and_releases(console,
     console.open("service", service="past", instance="stays")
     console.expect("Registered", "State since", within="aside")
     console.click("History")
-    console.expect("Healthy instances", "1 of 1", "It reaches back to", "past/prod/shop", "a new pool")
+    console.expect("Healthy instances", "1 of 1", "The events of past reach back to", "past/prod/shop", "a new pool")
     assert console.texts("section:first-of-type tbody td:nth-of-type(3)")[:2] == ["removed", "draining"]
     assert HTML in console.texts("tbody td")
     assert console.script("return document.querySelectorAll('.plot .line.five').length") >= 1

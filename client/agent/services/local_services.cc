@@ -71,7 +71,7 @@ client::RegistrationKeeper::Callbacks LocalServices::Callbacks() {
           },
       .on_warning =
           [this](const v1::Instance& instance, const std::string& warning) {
-            log_.Warn("the registry has a warning", {{"service", instance.service()}, {"warning", warning}});
+            log_.Warn(warning, {{"service", instance.service()}, {"id", instance.id()}});
           }};
 }
 

@@ -138,9 +138,9 @@ void ReadSeconds(YamlSection& section, const std::string& key, uint32_t least, u
   (instance->*set)(otherwise);
   if (!section.Has(key)) return;
   const absl::StatusOr<uint32_t> seconds = client::ParseSeconds(section.Text(key));
-  if (!seconds.ok() || *seconds < least || *seconds > 86'400) {
+  if (!seconds.ok() || *seconds < least) {
     section.Fail(key,
-                 absl::StrCat("'", section.Text(key), "': write whole seconds from ", least, "s to 24h"));
+                 absl::StrCat("'", section.Text(key), "': write whole seconds from ", least, "s to 30d"));
   } else {
     (instance->*set)(*seconds);
   }

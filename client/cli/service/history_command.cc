@@ -22,6 +22,8 @@ namespace {
 
 using Event = v1::ServiceEvent;
 
+constexpr int64_t kDayMs = 86'400'000;
+
 struct ServiceHistoryArguments {
   ServiceArguments service;
   std::string id, address, since, until;
@@ -31,7 +33,6 @@ struct ServiceHistoryArguments {
 
 // Leaves out the date of a time that is on the same day as `now_ms`.
 std::string UtcText(int64_t ms, int64_t now_ms) {
-  constexpr int64_t kDayMs = 86'400'000;
   return absl::FormatTime(ms / kDayMs == now_ms / kDayMs ? "%H:%M:%S" : "%Y-%m-%d %H:%M:%S",
                           absl::FromUnixMillis(ms), absl::UTCTimeZone());
 }
@@ -55,6 +56,12 @@ absl::StatusOr<int64_t> ParseMoment(const char* flag, const std::string& text) {
                              "%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d"}) {
     if (absl::Time time; absl::ParseTime(format, text, &time, nullptr))
       return std::max<int64_t>(absl::ToUnixMillis(time), 1);
+  }
+  // A time without a date is the last such time.
+  for (const char* format : {"%H:%M:%S", "%H:%M"}) {
+    const int64_t now_ms = absl::ToUnixMillis(absl::Now());
+    if (absl::Time time; absl::ParseTime(format, text, &time, nullptr))
+      return now_ms - (now_ms - absl::ToUnixMillis(time)) % kDayMs;
   }
   return absl::InvalidArgumentError(
       absl::StrCat(flag, " takes an age like 30m, 12h or 7d, or a time in UTC like '2027-01-04 02:10'"));
@@ -208,8 +215,8 @@ void NoteNearServices(Session& session, const ServiceArguments& wanted) {
       near.push_back(Printable(absl::StrCat(each.service(), " in namespace ", each.namespace_())));
   }
   if (!near.empty())
-    session.Note(absl::StrCat("names are case-sensitive, and -n chooses the namespace. There is ",
-                              absl::StrJoin(near, ", and ")));
+    session.Note(absl::StrCat("names are case-sensitive, and -n chooses the namespace. Did you mean ",
+                              absl::StrJoin(near, ", or "), "?"));
 }
 
 void NoteLastEvent(Session& session, const ServiceArguments& service, const std::string& id) {

@@ -85,13 +85,17 @@ absl::StatusOr<v1::Instance> ToInstance(const RegisterArguments& arguments) {
     if (!ttl.ok()) return ttl.status();
     instance.set_ttl_s(*ttl);
   }
-  if (!arguments.remove_after.empty()) {
-    if (instance.ttl_s() == 0) return absl::InvalidArgumentError("--remove-after needs a --ttl");
-    const absl::StatusOr<uint32_t> time = ParseSeconds(arguments.remove_after);
-    if (!time.ok()) return time.status();
-    instance.set_remove_after_s(*time);
-  }
   if (absl::Status added = AddChecks(arguments, &instance); !added.ok()) return added;
+  if (arguments.remove_after.empty()) return instance;
+  if (instance.ttl_s() == 0 && instance.checks().empty())
+    return absl::InvalidArgumentError("--remove-after needs a --ttl or a --check");
+  const absl::StatusOr<uint32_t> time = ParseSeconds(arguments.remove_after);
+  if (!time.ok()) return time.status();
+  if (instance.ttl_s() != 0) {
+    instance.set_remove_after_s(*time);
+  } else {
+    for (v1::Check& check : *instance.mutable_checks()) check.set_remove_after_s(*time);
+  }
   return instance;
 }
 
@@ -157,7 +161,7 @@ struct InstanceArguments {
   std::vector<std::string> ids;
   int64_t generation = 0;
   std::string note, state, check;
-  bool cancel = false, clear = false;
+  bool cancel = false, clear = false, stale = false;
   std::optional<uint32_t> weight;
   std::vector<std::string> set_metadata, remove_metadata;
 };
@@ -265,6 +269,7 @@ int SetInstanceStatus(Session& session, const InstanceArguments& arguments) {
   }
   v1::InspectInstanceRequest inspect;
   *inspect.mutable_instance() = IdOf(arguments, id);
+  inspect.mutable_read()->set_stale(arguments.stale);
   const absl::StatusOr<v1::InspectInstanceResponse> found = RegistryClient(session.client()).Inspect(inspect);
   if (found.ok()) {
     if (session.json()) {
@@ -276,6 +281,7 @@ int SetInstanceStatus(Session& session, const InstanceArguments& arguments) {
       PrintInstanceTimes(session.out(), *found);
     }
     if (!found->problem().empty()) session.Note(found->problem());
+    session.NoteAge(found->header().age_ms());
     return kExitOk;
   }
   if (!absl::IsNotFound(found.status()) && !absl::IsUnimplemented(found.status()) &&
@@ -283,6 +289,7 @@ int SetInstanceStatus(Session& session, const InstanceArguments& arguments) {
     return session.Fail(found.status());
   // An older member cannot inspect, and an error has no header.
   v1::DiscoverRequest request;
+  *request.mutable_read() = inspect.read();
   request.set_namespace_(arguments.service.name_space);
   request.set_service(arguments.service.service);
   const auto response = RegistryClient(session.client()).Discover(request);
@@ -342,8 +349,9 @@ void AddRegister(CLI::App& service, Action* action) {
           "be given more than once")
       ->allow_extra_args(false);
   command->add_option("--check-interval", arguments->check_interval, "Time between two runs [10s]");
-  command->add_option("--remove-after", arguments->remove_after,
-                      "How long it stays critical then before it is removed; three TTLs when left out");
+  command->add_option(
+      "--remove-after", arguments->remove_after,
+      "How long it stays critical before it is removed; three TTLs when left out, or for ever without a TTL");
   command->add_flag("--keep", arguments->keep, "Go on with heartbeats until interrupted");
   Runs(command, action, arguments, Register);
 }
@@ -442,7 +450,10 @@ void AddServiceChanges(CLI::App& service, Action* action) {
       "  cairn service status compute c1 --clear");
   CLI::Option* state = status->add_option("state", set->state, "The state to set; shown when left out")
                            ->check(CLI::IsMember(SettableStates()));
-  status->add_flag("--clear", set->clear, "Let TTL and checks decide again")->excludes(state);
+  CLI::Option* clear =
+      status->add_flag("--clear", set->clear, "Let TTL and checks decide again")->excludes(state);
+  status->add_flag("--stale", set->stale, "Show what the member has, also without a quorum")
+      ->excludes(state, clear);
   Runs(status, action, set, SetInstanceStatus);
 
   AddInstanceEdit(service, action);

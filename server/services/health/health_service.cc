@@ -30,6 +30,14 @@ std::string WatchedKey(const ServiceName& service, const std::string& id) {
   return storage::InstanceKeyOf({service.name_space, service.service, id});
 }
 
+// A check of something else, such as a database, says nothing about who has the instance's port. An only
+// check can use a port for management.
+bool ChecksOwnProgram(const v1::Check& check, const v1::Instance& instance) {
+  if (!check.address().empty() && check.address() != instance.address()) return false;
+  return check.port() == 0 || instance.checks_size() == 1 ||
+         std::ranges::count(instance.ports(), check.port(), &v1::Port::number) > 0;
+}
+
 bool IsPlan(const storage::Event& event) {
   return event.space == storage::Space::kSystem && event.key.size() == 1 &&
          event.key[0] == storage::kHealthPlanTable;
@@ -297,8 +305,10 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
     running->passed_at = kernel_.loop().Now();
     running->has_passed = true;
     running->gone_at.reset();
-  } else if (result.unreachable() || result.port_closed) {
-    running->gone_at = running->gone_at.value_or(kernel_.loop().Now());
+  } else if (!running->gone_at.has_value() &&
+             (result.port_closed ||
+              (result.unreachable() && running->streak.failures() + 1 >= running->failing_after))) {
+    running->gone_at = kernel_.loop().Now();
   }
   if (result.timed_out != running->target->is_silent) {
     auto target = std::make_shared<ProbeTarget>(*running->target);
@@ -324,16 +334,20 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
 }
 
 bool HealthService::IsAnsweredByNewcomer(Watched& watched, const Running& running) {
-  if (!watched.address_is_taken && !running.gone_at.has_value()) return false;
+  if (!watched.address_is_taken && running.has_passed && !running.gone_at.has_value()) return false;
   const CatalogInstance* instance = InstanceOf(watched);
   // Heartbeats show whether their own program lives.
   if (instance == nullptr || !HeartbeatLeasesOf(*instance).empty() ||
+      !ChecksOwnProgram(running.target->check, instance->shown) ||
       kernel_.store().level() < storage::Level::kCanaries)
     return false;
+  if (!watched.address_is_taken && running.has_passed && running.gone_at.has_value())
+    return ports_.HasNewcomer(instance->shown, PortUsers::Death{running.passed_at, *running.gone_at});
+  // This member has taken over the check, or the instance has registered again.
   if (!watched.address_is_taken) {
-    return running.has_passed ? ports_.HasNewcomer(instance->shown, running.passed_at,
-                                                   running.gone_at.value_or(running.passed_at))
-                              : ports_.HasNewcomerSinceFailure(instance->shown);
+    return ports_.HasNewcomer(instance->shown, std::nullopt) &&
+           (running.gone_at.has_value() ||
+            RecordedResult(watched, running.target->check.id(), /*needs_port=*/true).port_closed);
   }
   if (ports_.IsInUse(instance->shown)) {
     watched.port_free_since.reset();

@@ -1,5 +1,7 @@
 #include "server/services/health/port_users.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 
 #include "server/services/listing/listed.h"
@@ -8,74 +10,91 @@
 namespace cairn::server {
 namespace {
 
-// An instance can name one port twice, for two protocols.
-Places DistinctPlacesOf(const CatalogInstance* instance) {
-  if (instance == nullptr || instance->address_is_taken) return {};
-  Places places = PlacesOf(instance->shown);
-  std::ranges::sort(places);
-  places.erase(std::unique(places.begin(), places.end()), places.end());
-  return places;
+// A port with more users, such as that of an ingress, is shared anyway.
+constexpr int kMostUsersVisited = 32;
+
+uint64_t HashOfName(const v1::Instance& instance) {
+  return XXH3_64bits_withSeed(instance.id().data(), instance.id().size(),
+                              XXH3_64bits(instance.service().data(), instance.service().size()));
 }
 
 }  // namespace
 
+template <typename Predicate>
+bool PortUsers::HasOther(const Key& own, const Predicate& holds) const {
+  auto user = users_.lower_bound({own.first, 0});
+  for (int left = kMostUsersVisited; left > 0 && user != users_.end() && user->first.first == own.first;
+       --left, ++user) {
+    if (user->first != own && !user->second.has_lost_port && holds(user->second)) return true;
+  }
+  return false;
+}
+
 void PortUsers::OnChanged(const InstanceChanged& change, absl::Duration now) {
-  const Places before = DistinctPlacesOf(change.before.get());
-  const bool was_healthy = change.before != nullptr && IsListedOnMerit(*change.before);
-  const bool is_healthy = change.after != nullptr && IsListedOnMerit(*change.after);
-  for (const uint64_t place : before) {
-    --uses_[place].instances;
-    if (was_healthy) --uses_[place].healthy;
+  const Places places = change.after == nullptr ? Places() : PlacesOf(change.after->shown);
+  for (const uint64_t place : places) Update({place, HashOfName(change.after->shown)}, change, now);
+  if (change.before == nullptr) return;
+  for (const uint64_t place : PlacesOf(change.before->shown)) {
+    if (std::ranges::find(places, place) != places.end()) continue;
+    users_.erase({place, HashOfName(change.before->shown)});
+    const auto next = users_.lower_bound({place, 0});
+    if (next == users_.end() || next->first.first != place) shared_.erase(place);
   }
-  for (const uint64_t place : DistinctPlacesOf(change.after.get())) {
-    Use& use = uses_[place];
-    ++use.instances;
-    if (is_healthy && ++use.healthy > 1) use.shared_at = std::min(use.shared_at, now);
-    if (!std::ranges::binary_search(before, place)) {
-      use.arrived_at = now;
-    } else if (!is_healthy && change.before->shown.generation() != change.after->shown.generation()) {
-      use.failed_at = absl::InfiniteDuration();
-    } else if (was_healthy && !is_healthy) {
-      use.failed_at = now;
-    }
+}
+
+void PortUsers::Update(const Key& key, const InstanceChanged& change, absl::Duration now) {
+  const CatalogInstance& instance = *change.after;
+  User& user = users_.try_emplace(key, User{.arrived_at = now}).first->second;
+  const bool was_healthy = std::exchange(user.is_healthy, IsListedOnMerit(instance));
+  const bool is_registration =
+      change.before == nullptr || change.before->shown.generation() != instance.shown.generation();
+  if (user.is_healthy || is_registration) {
+    user.failed_at = absl::InfiniteDuration();
+  } else if (was_healthy) {
+    user.failed_at = now;
   }
-  for (const uint64_t place : before) {
-    // The newcomer did not share the port with the instance that it has displaced.
-    if (change.after != nullptr && change.after->address_is_taken && uses_[place].instances < 2)
-      uses_[place].shared_at = absl::InfiniteDuration();
-    if (uses_[place].instances == 0) uses_.erase(place);
-  }
+  // The newcomer has only seemed to share the port with this instance.
+  if (!std::exchange(user.has_lost_port, instance.address_is_taken) && instance.address_is_taken)
+    shared_.erase(key.first);
+  if (!user.is_healthy || was_healthy || !HasOther(key, [](const User& other) { return other.is_healthy; }))
+    return;
+  Sharing& sharing = shared_[key.first];
+  sharing.at = std::min(sharing.at, now);
+  if (!is_registration && HeartbeatLeasesOf(instance).empty())
+    sharing.by_check_at = std::min(sharing.by_check_at, now);
 }
 
 // Nothing is known about the past, so all instances at one port count as sharing it.
 void PortUsers::OnRebuilt(const Catalog& catalog) {
-  uses_.clear();
+  users_.clear();
+  shared_.clear();
   catalog.VisitServices({}, {}, [this](const CatalogService& service) {
     for (const auto& [id, instance] : service.instances) {
-      for (const uint64_t place : DistinctPlacesOf(instance.get())) {
-        Use& use = uses_[place];
-        if (++use.instances > 1) use.shared_at = -absl::InfiniteDuration();
-        if (IsListedOnMerit(*instance)) ++use.healthy;
+      for (const uint64_t place : PlacesOf(instance->shown)) {
+        const Key key{place, HashOfName(instance->shown)};
+        users_[key] = {.is_healthy = IsListedOnMerit(*instance), .has_lost_port = instance->address_is_taken};
+        if (!instance->address_is_taken && HasOther(key, [](const User&) { return true; }))
+          shared_[place].at = -absl::InfiniteDuration();
       }
     }
     return true;
   });
 }
 
-const PortUsers::Use* PortUsers::UseOfFirstPort(const v1::Instance& instance) const {
-  const auto found = instance.ports().empty() ? uses_.end() : uses_.find(PlacesOf(instance)[0]);
-  return found == uses_.end() ? nullptr : &found->second;
+bool PortUsers::HasNewcomer(const v1::Instance& instance, const std::optional<Death>& death) const {
+  const auto own =
+      instance.ports().empty() ? users_.end() : users_.find({PlacesOf(instance)[0], HashOfName(instance)});
+  if (own == users_.end()) return false;
+  const auto [passed_at, gone_at] = death.value_or(Death{own->second.failed_at, own->second.failed_at});
+  const auto sharing = shared_.find(own->first.first);
+  if (sharing != shared_.end() && (sharing->second.at <= passed_at || sharing->second.by_check_at <= gone_at))
+    return false;
+  return HasOther(own->first, [since = passed_at](const User& other) { return other.arrived_at > since; });
 }
 
-bool PortUsers::HasNewcomer(const v1::Instance& instance, absl::Duration last_life,
-                            absl::Duration gone_at) const {
-  const Use* use = UseOfFirstPort(instance);
-  return use != nullptr && use->instances > 1 && use->arrived_at > last_life && use->shared_at > gone_at;
-}
-
-bool PortUsers::HasNewcomerSinceFailure(const v1::Instance& instance) const {
-  const Use* use = UseOfFirstPort(instance);
-  return use != nullptr && HasNewcomer(instance, use->failed_at, use->failed_at);
+bool PortUsers::IsInUse(const v1::Instance& instance) const {
+  return !instance.ports().empty() &&
+         HasOther({PlacesOf(instance)[0], HashOfName(instance)}, [](const User&) { return true; });
 }
 
 }  // namespace cairn::server

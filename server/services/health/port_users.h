@@ -6,7 +6,10 @@
 #define CAIRN_SERVER_SERVICES_HEALTH_PORT_USERS_H_
 
 #include <cstdint>
+#include <optional>
+#include <utility>
 
+#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
 #include "server/services/registry/catalog.h"
@@ -15,30 +18,42 @@ namespace cairn::server {
 
 class PortUsers {
  public:
+  // When a check has passed for the last time, and when it has then found the program gone.
+  struct Death {
+    absl::Duration passed_at;
+    absl::Duration gone_at;
+  };
+
   void OnChanged(const InstanceChanged& change, absl::Duration now);
   void OnRebuilt(const Catalog& catalog);
 
-  // True if another instance has come to the instance's first port after `last_life`, and no two were healthy
-  // there before the instance was found gone.
-  bool HasNewcomer(const v1::Instance& instance, absl::Duration last_life, absl::Duration gone_at) const;
-  // The same for a member that has not run the check before the failure. It must have seen the failure.
-  bool HasNewcomerSinceFailure(const v1::Instance& instance) const;
-  // For an instance whose address is taken: true if any other instance still has its first port.
-  bool IsInUse(const v1::Instance& instance) const { return UseOfFirstPort(instance) != nullptr; }
+  // True if another instance has come to the instance's first port after its death, and the port was not
+  // shared before. Without `death`, this member must have seen the instance fail since its last registration.
+  bool HasNewcomer(const v1::Instance& instance, const std::optional<Death>& death) const;
+  // True if another instance has the instance's first port, and has not lost it.
+  bool IsInUse(const v1::Instance& instance) const;
 
  private:
-  // Instances whose address is taken do not count.
-  struct Use {
-    int32_t instances = 0;
-    int32_t healthy = 0;
-    absl::Duration arrived_at = -absl::InfiniteDuration();  // of the latest instance
-    absl::Duration shared_at = absl::InfiniteDuration();    // when two were first healthy together
-    absl::Duration failed_at = absl::InfiniteDuration();    // of a healthy one that has not registered since
+  using Key = std::pair<uint64_t, uint64_t>;  // one of PlacesOf(), and a hash of the instance's name
+  struct User {
+    absl::Duration arrived_at = -absl::InfiniteDuration();
+    absl::Duration failed_at = absl::InfiniteDuration();  // Only a healthy instance can fail.
+    bool is_healthy = false;
+    bool has_lost_port = false;
+  };
+  // When two instances were first healthy at a port together.
+  struct Sharing {
+    absl::Duration at = absl::InfiniteDuration();
+    absl::Duration by_check_at = absl::InfiniteDuration();  // The port has answered then.
   };
 
-  const Use* UseOfFirstPort(const v1::Instance& instance) const;
+  // True if `holds` is true for another user that has not lost the port.
+  template <typename Predicate>
+  bool HasOther(const Key& own, const Predicate& holds) const;
+  void Update(const Key& key, const InstanceChanged& change, absl::Duration now);
 
-  absl::flat_hash_map<uint64_t, Use> uses_;  // by PlacesOf()
+  absl::btree_map<Key, User> users_;
+  absl::flat_hash_map<uint64_t, Sharing> shared_;  // until the port's last user has gone
 };
 
 }  // namespace cairn::server

@@ -22,11 +22,11 @@ namespace cairn::server {
 struct CheckDoubt {
   enum class Stage : uint8_t {
     kNone,
-    kAsking,     // A second member and the siblings are being asked.
-    kOvertaken,  // The same, but the instance has answered meanwhile.
-    kConfirmed,  // They were asked, and the instance has not answered since.
+    kAsking,             // A second member and the siblings are being asked.
+    kAskingAfterAnswer,  // The same, but the instance has answered meanwhile.
+    kConfirmed,          // They were asked, and the instance has not answered since.
   };
-  bool is_asking() const { return stage == Stage::kAsking || stage == Stage::kOvertaken; }
+  bool is_asking() const { return stage == Stage::kAsking || stage == Stage::kAskingAfterAnswer; }
 
   Stage stage = Stage::kNone;
   absl::Duration asked_at = -absl::InfiniteDuration();
@@ -55,7 +55,7 @@ struct RunningCheck {
 
   absl::Duration passed_at;  // the last time; an estimate until this member has seen it
   bool has_passed = false;   // at this member, since the instance's last registration
-  // The first run since `passed_at` that has found the port closed or the host unreachable
+  // Since `passed_at`: when a run has first found the port closed, or the check has failed by timeouts.
   std::optional<absl::Duration> gone_at;
   CheckDoubt doubt;
 };

@@ -36,7 +36,7 @@ void UnreachableChecks::OnResult(const ProbeResult& result, CheckDoubt& doubt) {
     return;
   }
   if (!result.unreachable())
-    doubt.stage = doubt.is_asking() ? CheckDoubt::Stage::kOvertaken : CheckDoubt::Stage::kNone;
+    doubt.stage = doubt.is_asking() ? CheckDoubt::Stage::kAskingAfterAnswer : CheckDoubt::Stage::kNone;
   if (!storage::IsHealthy(result.state)) doubt.was_unreachable = result.unreachable();
 }
 
@@ -45,7 +45,7 @@ void UnreachableChecks::OnResult(const ProbeResult& result, CheckDoubt& doubt) {
 void UnreachableChecks::OnFailed(const std::string& key, const RunningCheckPtr& running, bool is_change) {
   constexpr absl::Duration kBlindMemberAsksEvery = absl::Minutes(1);
   const absl::Duration now = member_.kernel.loop().Now();
-  if (!is_change) EndHoldBesideLife(member_.watched.at(key), *running);
+  if (!is_change) EndHoldIfSiblingsLive(member_.watched.at(key), *running);
   if (running->proposing || running->doubt.is_asking()) return;
   if (is_change || running->doubt.stage == CheckDoubt::Stage::kNone ||
       (now - was_blind_at_ < kBlindMemberAsksEvery && now - running->doubt.asked_at > kBlindMemberAsksEvery))
@@ -121,7 +121,7 @@ void UnreachableChecks::OnAnswers(const std::string& key, const RunningCheckPtr&
   owner_.Report(watched, running, hold + absl::Seconds(1));
 }
 
-void UnreachableChecks::EndHoldBesideLife(const CheckedInstance& watched, const RunningCheck& running) {
+void UnreachableChecks::EndHoldIfSiblingsLive(const CheckedInstance& watched, const RunningCheck& running) {
   const CatalogInstance* instance = InstanceOf(watched);
   if (instance == nullptr || !instance->shown.held() || !owner_.MayHold()) return;
   const CatalogService& service = *member_.registry.catalog().Find(watched.name_space, watched.service);

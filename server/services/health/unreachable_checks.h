@@ -64,7 +64,7 @@ class UnreachableChecks {
                  std::function<void()> done);
   void OnAnswers(const std::string& key, const RunningCheckPtr& running, absl::Duration hold);
   // Ends the hold of an instance that still fails, if its siblings turn out to live.
-  void EndHoldBesideLife(const CheckedInstance& watched, const RunningCheck& running);
+  void EndHoldIfSiblingsLive(const CheckedInstance& watched, const RunningCheck& running);
 
   Owner& owner_;
   const Dependencies member_;

@@ -22,7 +22,8 @@ void DepartureLog::Write(const ServiceName& name, const v1::ServiceEvent& event,
   if (lines_++ == 0) period_ends_ = now + kDeparturePeriod;
   const char* what = event.kind() == v1::ServiceEvent::KIND_REMOVED ? "an instance was removed"
                      : event.kind() == v1::ServiceEvent::KIND_HELD  ? "an instance has failed, and is held"
-                                                                    : "an instance has turned critical";
+                     : event.state() == v1::INSTANCE_STATE_CRITICAL ? "an instance has turned critical"
+                                                                    : "the TTL of an instance has run out";
   log_.Info(what, {{"namespace", name.name_space},
                    {"service", name.service},
                    {"id", event.id()},

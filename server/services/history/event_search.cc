@@ -24,6 +24,17 @@ void AddPoint(int64_t time_ms, uint32_t healthy, uint32_t instances, v1::Service
   point.set_instances(instances);
 }
 
+// Undoes the event. An instance that was held before counts as healthy here, because no event says so.
+void AddPointBefore(const StoredEvent& event, int64_t time_ms, v1::ServiceHistoryResponse* response) {
+  const auto count = [](uint8_t state) {
+    return storage::IsHealthy(static_cast<v1::InstanceState>(state)) ? 1U : 0U;
+  };
+  const uint32_t healthy = event.healthy + count(event.previous_state);
+  const uint32_t own = event.kind == v1::ServiceEvent::KIND_HELD ? 0 : count(event.state);
+  AddPoint(time_ms, healthy - std::min(healthy, own),
+           event.instances + (event.previous_state != 0 ? 1 : 0) - (event.state != 0 ? 1 : 0), response);
+}
+
 // The first point has the size before the first event. Each stretch then adds its lowest and its last point.
 void AddPoints(const EventStore::Service* past, const CatalogService* now, int64_t from_ms, int64_t until_ms,
                v1::ServiceHistoryResponse* response) {
@@ -32,14 +43,14 @@ void AddPoints(const EventStore::Service* past, const CatalogService* now, int64
   auto event =
       std::ranges::find_if(events, [from_ms](const StoredEvent& each) { return each.time_ms >= from_ms; });
   if (event == events.end()) {
-    return AddPoint(from_ms, now == nullptr ? 0 : static_cast<uint32_t>(now->healthy),
+    return AddPoint(from_ms, now == nullptr ? 0 : HealthyOnMerit(*now),
                     now == nullptr ? 0 : static_cast<uint32_t>(now->instances.size()), response);
   }
-  const auto count_healthy = [](uint8_t state) {
-    return storage::IsHealthy(static_cast<v1::InstanceState>(state)) ? 1U : 0U;
-  };
-  AddPoint(from_ms, event->healthy + count_healthy(event->previous_state) - count_healthy(event->state),
-           event->instances + (event->previous_state != 0 ? 1 : 0) - (event->state != 0 ? 1 : 0), response);
+  if (event == events.begin()) {
+    AddPointBefore(*event, from_ms, response);
+  } else {
+    AddPoint(from_ms, std::prev(event)->healthy, std::prev(event)->instances, response);
+  }
   const int64_t stretch_ms = (until_ms - from_ms) / kStretchesOfChart + 1;
   // A clock can go back, and the points must not.
   for (int64_t time_ms = from_ms; event != events.end() && event->time_ms <= until_ms;) {

@@ -112,8 +112,7 @@ int64_t EventStore::CompleteSince(const Service* service) const {
 
 internal::HistoryPart EventStore::Export(const internal::HistoryPlace& from, size_t most_bytes) const {
   internal::HistoryPart part;
-  part.set_began_ms(began_ms_);
-  part.set_dropped_until_ms(dropped_until_ms_);
+  if (from.from_revision() == 0) part.set_dropped_until_ms(dropped_until_ms_);
   const ServiceName first{from.namespace_(), from.service()};
   size_t bytes = 0;
   for (auto entry = services_.lower_bound(first); entry != services_.end(); ++entry) {
@@ -156,11 +155,7 @@ void EventStore::Import(const internal::HistoryPart& part) {
       known->second.forgotten_until_ms =
           std::max(known->second.forgotten_until_ms, sent.forgotten_until_ms());
   }
-}
-
-void EventStore::FinishImport(const internal::HistoryPart& last) {
-  began_ms_ = std::min(began_ms_, last.began_ms());
-  dropped_until_ms_ = std::max(dropped_until_ms_, last.dropped_until_ms());
+  if (!part.has_next()) dropped_until_ms_ = std::max(dropped_until_ms_, part.dropped_until_ms());
 }
 
 }  // namespace cairn::server

@@ -70,7 +70,7 @@ class EventStore {
   // An event that is known already keeps the earlier of the two times, because a member that lags is late.
   void Add(const ServiceName& name, const v1::ServiceEvent& event);
   // Events may be missing up to this time.
-  void NoteGap(int64_t until_ms) { began_ms_ = until_ms; }
+  void SetBeginning(int64_t ms) { began_ms_ = ms; }
 
   const Services& services() const { return services_; }
   size_t bytes() const { return bytes_; }
@@ -80,8 +80,6 @@ class EventStore {
   // Returns about `most_bytes` of events, for another member.
   internal::HistoryPart Export(const internal::HistoryPlace& from, size_t most_bytes) const;
   void Import(const internal::HistoryPart& part);
-  // All parts of a member's history have been imported, so this store reaches back as far as that one.
-  void FinishImport(const internal::HistoryPart& last);
 
  private:
   // The first service in this order is the one that gives way.

@@ -8,9 +8,7 @@
 #include "common/instance/conventions.h"
 #include "common/instance/ports.h"
 #include "common/message_text.h"
-#include "common/names/limits.h"
 #include "common/utf8.h"
-#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
 namespace {
@@ -36,14 +34,8 @@ std::string WithNote(const std::string& cause, const std::string& note) {
 }
 
 std::string CauseOfRegistration(const CatalogInstance& added, AuthorKind author) {
-  const v1::Instance& instance = added.whole();
-  const auto has_key = [&instance](std::string_view prefix) {
-    return std::ranges::any_of(instance.metadata(),
-                               [prefix](const auto& pair) { return pair.first.starts_with(prefix); });
-  };
-  if (has_key(meaning::kEurekaDirtyKey)) return "through Eureka's API";
+  if (added.whole().metadata().contains(meaning::kEurekaDirtyKey)) return "through Eureka's API";
   if (author == AuthorKind::kMember) return "by its node in ZooKeeper";
-  if (has_key(registry_limits::kReservedKeyPrefix)) return "through Consul's API";
   return "";
 }
 
@@ -51,12 +43,17 @@ std::string CauseOfReplacement(const v1::Instance& before, const v1::Instance& a
   if (before.address() != after.address() || meaning::MainPortOf(before) != meaning::MainPortOf(after))
     return "registered again, and was at " + meaning::AddressWithPort(before);
   if (before.version() != after.version()) return "registered again, with version " + after.version();
-  return "registered again";
+  return before.checks_size() == after.checks_size() ? "registered again"
+                                                     : "registered again, with other checks";
 }
 
-std::string CauseOfRemoval(const v1::Instance& gone, AuthorKind author) {
+std::string CauseOfRemoval(const CatalogInstance& removed, AuthorKind author) {
+  const v1::Instance& gone = removed.shown;
   if (author == AuthorKind::kMember) return "its node in ZooKeeper is gone";
   if (author == AuthorKind::kClient) return "deregistered";
+  // A hold delays the removal, and a drain hides the state.
+  if (gone.expired() && (removed.put_off_s > 0 || gone.state() != v1::INSTANCE_STATE_CRITICAL))
+    return absl::StrCat("its TTL ran out ", gone.remove_after_s() + removed.put_off_s, " s before");
   uint32_t after_s = gone.expired() ? gone.remove_after_s() : UINT32_MAX;
   std::string why = "its TTL ran out";
   for (int at = 0; at < std::min(gone.checks_size(), gone.check_status_size()); ++at) {
@@ -76,21 +73,21 @@ std::string CauseInHealth(const CatalogInstance& was, const CatalogInstance& is)
   const v1::Instance& before = was.shown;
   const v1::Instance& after = is.shown;
   if (after.expired() && !before.expired()) return absl::StrCat(kNoHeartbeat, after.ttl_s(), " s");
+  if (is.address_is_taken && !was.address_is_taken) return "a newer instance has taken its address and port";
   if (is.reported != was.reported) return WithNote("reported by the instance", after.note());
   if (before.expired() && !after.expired()) return kHeartbeatIsBack;
   for (int at = 0; at < std::min(before.check_status_size(), after.check_status_size()); ++at) {
     const v1::CheckStatus& check = after.check_status(at);
-    if (check.state() == before.check_status(at).state() && was.address_is_taken == is.address_is_taken)
-      continue;
-    if (check.state() == before.check_status(at).state() && check.note() == before.check_status(at).note())
-      continue;
+    if (check.state() == before.check_status(at).state()) continue;
     const auto reported = std::ranges::find(is.ttl_checks, check.id(), &CatalogTtlCheck::id);
     if (reported != is.ttl_checks.end() && reported->lease == 0)
       return absl::StrCat("check ", check.id(), " has had no heartbeat for ", after.checks(at).ttl().ttl_s(),
                           " s");
-    return WithNote(
-        absl::StrCat("check ", check.id(), storage::IsHealthy(check.state()) ? " passes" : " fails"),
-        check.note());
+    return WithNote(absl::StrCat("check ", check.id(),
+                                 check.state() == v1::INSTANCE_STATE_PASSING   ? " passes"
+                                 : check.state() == v1::INSTANCE_STATE_WARNING ? " warns"
+                                                                               : " fails"),
+                    check.note());
   }
   return "";
 }
@@ -98,13 +95,15 @@ std::string CauseInHealth(const CatalogInstance& was, const CatalogInstance& is)
 std::string CauseOfState(const CatalogInstance& was, const CatalogInstance& is) {
   const v1::Instance& before = was.shown;
   const v1::Instance& after = is.shown;
-  if (after.draining() != before.draining())
+  if (after.draining() != before.draining() || (after.draining() && after.note() != before.note()))
     return !after.draining() ? "the drain has ended" : after.note().empty() ? "drained" : after.note();
-  if (after.set_state() != before.set_state())
+  if (after.set_state() != before.set_state() ||
+      (after.set_state() != v1::INSTANCE_STATE_UNSPECIFIED && after.note() != before.note()))
     return after.set_state() == v1::INSTANCE_STATE_UNSPECIFIED ? "the state that was set by hand is cleared"
                                                                : WithNote("set by hand", after.note());
   if (std::string cause = CauseInHealth(was, is); !cause.empty()) return cause;
   if (before.held()) return kHoldHasEnded;
+  if (after.ttl_s() == 0) return "a check has changed";
   // The store shows the changes of a flapping TTL late.
   return after.expired() ? "its TTL flaps, and has run out" : "its TTL flaps, and its heartbeats are back";
 }
@@ -125,7 +124,7 @@ struct KindAndCause {
 KindAndCause Classify(const InstanceChanged& change, AuthorKind author) {
   if (change.before == nullptr) return {Event::KIND_REGISTERED, CauseOfRegistration(*change.after, author)};
   const v1::Instance& before = change.before->shown;
-  if (change.after == nullptr) return {Event::KIND_REMOVED, CauseOfRemoval(before, author)};
+  if (change.after == nullptr) return {Event::KIND_REMOVED, CauseOfRemoval(*change.before, author)};
   const v1::Instance& after = change.after->shown;
   if (before.generation() != after.generation())
     return {Event::KIND_REPLACED, CauseOfReplacement(before, after)};
@@ -134,12 +133,15 @@ KindAndCause Classify(const InstanceChanged& change, AuthorKind author) {
     return {Event::KIND_HELD, absl::StrCat(own.empty() ? "it has failed" : own,
                                            "; it stays listed, because too few others are healthy")};
   }
+  const bool is_by_hand = after.draining() || after.set_state() != v1::INSTANCE_STATE_UNSPECIFIED;
   if (before.state() != after.state() || before.held() != after.held() ||
-      before.set_state() != after.set_state() ||
+      before.set_state() != after.set_state() || before.expired() != after.expired() ||
+      (is_by_hand && before.note() != after.note()) ||
       change.before->address_is_taken != change.after->address_is_taken)
     return {Event::KIND_CHANGED, CauseOfState(*change.before, *change.after)};
   if (after.weight() != before.weight() || after.has_weight() != before.has_weight())
-    return {Event::KIND_EDITED, absl::StrCat("weight ", after.weight())};
+    return {Event::KIND_EDITED,
+            absl::StrCat("weight ", after.weight(), HasSameMetadata(before, after) ? "" : " and metadata")};
   if (!HasSameMetadata(before, after)) return {Event::KIND_EDITED, "metadata"};
   return {};
 }

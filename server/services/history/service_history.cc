@@ -13,6 +13,7 @@ namespace cairn::server {
 namespace {
 
 constexpr absl::Duration kHistoryTick = absl::Milliseconds(500);
+constexpr absl::Duration kFirstHistoryTick = absl::Milliseconds(20);  // while the member catches up
 // A member that is further behind asks the others for the times of its events.
 constexpr absl::Duration kLongestTimelyLag = absl::Seconds(2);
 // A whole fleet can wait when the leader has the least time. Further waits are only counted.
@@ -21,7 +22,9 @@ constexpr absl::Duration kWaitsAreSummedFor = absl::Seconds(5);
 
 bool IsDeparture(const v1::ServiceEvent& event) {
   return event.kind() == v1::ServiceEvent::KIND_REMOVED || event.kind() == v1::ServiceEvent::KIND_HELD ||
-         (event.kind() == v1::ServiceEvent::KIND_CHANGED && event.state() == v1::INSTANCE_STATE_CRITICAL);
+         TellsOfExpiry(event.cause()) ||
+         (event.kind() == v1::ServiceEvent::KIND_CHANGED && event.state() == v1::INSTANCE_STATE_CRITICAL &&
+          event.previous_state() != event.state());
 }
 
 // `answer` is that of ServiceHistory::AnswerTimers().
@@ -46,12 +49,11 @@ void AddTimers(const absl::StatusOr<std::string>& answer, v1::InspectInstanceRes
 
 ServiceHistory::ServiceHistory(Dependencies member)
     : member_(std::move(member)), ticked_at_(member_.kernel.loop().Now()) {
-  store_.NoteGap(member_.wall_clock_ms());
   member_.registry.SetChangeListener(std::bind_front(&ServiceHistory::OnChange, this));
   member_.expiries.SetWaitListener(std::bind_front(&ServiceHistory::OnWait, this));
   member_.registry.queries().SetHandler(QueryKind::kInstanceTimers,
                                         std::bind_front(&ServiceHistory::AnswerTimers, this));
-  tick_ = member_.kernel.loop().After(kHistoryTick, [this] { Tick(); });
+  tick_ = member_.kernel.loop().After(kFirstHistoryTick, [this] { Tick(); });
 }
 
 ServiceHistory::~ServiceHistory() {
@@ -62,22 +64,26 @@ ServiceHistory::~ServiceHistory() {
 
 // --- Recording ---
 
-bool ServiceHistory::IsCurrent() {
-  if (current_since_rebuild_ == member_.registry.rebuilds()) return true;
-  store_.NoteGap(member_.wall_clock_ms());
-  exchange_.NoteGap(0);
-  if (!member_.registry.ready() || !member_.kernel.leader() || member_.kernel.IsCatchingUp()) return false;
-  current_since_rebuild_ = member_.registry.rebuilds();
+bool ServiceHistory::IsCurrent(int64_t revision) {
+  if (current_since_rebuild_ != member_.registry.rebuilds()) {
+    store_.SetBeginning(member_.wall_clock_ms());
+    if (!member_.registry.ready() || !member_.kernel.leader() || member_.kernel.IsCatchingUp()) return false;
+    current_since_rebuild_ = member_.registry.rebuilds();
+    timely_until_ = revision;
+    exchange_.BeginRecording(revision, member_.wall_clock_ms());
+  }
+  exchange_.NoteRecorded(revision);
   return true;
 }
 
 void ServiceHistory::OnChange(const CatalogService& service, const InstanceChanged& change,
                               storage::Revision revision, const storage::ChangeAuthor* author) {
-  std::optional<v1::ServiceEvent> event = IsCurrent() ? EventOfChange(change, author) : std::nullopt;
+  std::optional<v1::ServiceEvent> event =
+      IsCurrent(revision.value() - 1) ? EventOfChange(change, author) : std::nullopt;
   if (!event.has_value()) return;
   event->set_time_ms(member_.wall_clock_ms());
   event->set_revision(revision.value());
-  event->set_healthy(static_cast<uint32_t>(service.healthy));
+  event->set_healthy(HealthyOnMerit(service));
   event->set_instances(static_cast<uint32_t>(service.instances.size()));
   if (event->kind() == v1::ServiceEvent::KIND_REPLACED &&
       member_.registry.conflicts().OfGeneration(change.after->shown.generation()) != nullptr)
@@ -106,7 +112,7 @@ void ServiceHistory::AddWait(const ServiceName& name, v1::ServiceEvent event) {
   event.set_time_ms(member_.wall_clock_ms());
   event.set_revision(member_.registry.catalog().revision().value());
   if (const CatalogService* service = member_.registry.catalog().Find(name.name_space, name.service)) {
-    event.set_healthy(static_cast<uint32_t>(service->healthy));
+    event.set_healthy(HealthyOnMerit(*service));
     event.set_instances(static_cast<uint32_t>(service->instances.size()));
   }
   store_.Add(name, event);
@@ -117,8 +123,11 @@ void ServiceHistory::AddWait(const ServiceName& name, v1::ServiceEvent event) {
 }
 
 void ServiceHistory::Tick() {
-  tick_ = member_.kernel.loop().After(kHistoryTick, [this] { Tick(); });
   const absl::Duration now = member_.kernel.loop().Now();
+  const int64_t revision = member_.registry.catalog().revision().value();
+  const bool is_current = IsCurrent(revision);
+  const bool is_starting = !is_current && member_.kernel.TimeWithoutLeader() < kLongestTimelyLag;
+  tick_ = member_.kernel.loop().After(is_starting ? kFirstHistoryTick : kHistoryTick, [this] { Tick(); });
   departures_.Tick(now);
   // The sums of a large fleet go out over several ticks.
   for (int left = 10 * kWaitsPerTick; left > 0 && now >= more_waits_due_ && !more_waits_.empty(); --left) {
@@ -132,13 +141,13 @@ void ServiceHistory::Tick() {
   if (new_waits_.services_size() > 0) exchange_.Share(std::exchange(new_waits_, {}));
 
   const bool was_paused = now - std::exchange(ticked_at_, now) > kHistoryTick + kLongestTimelyLag;
-  if (!IsCurrent()) return;
+  if (!is_current) return;
   if (was_paused || member_.kernel.StateAgeBound() > kLongestTimelyLag) {
-    exchange_.NoteGap(timely_until_);
-  } else if (member_.kernel.leader()) {
-    timely_until_ = member_.registry.catalog().revision().value();
-    exchange_.FillGaps();
+    has_lagged_ = true;
+    return;
   }
+  if (std::exchange(has_lagged_, false)) exchange_.NoteLag(timely_until_);
+  timely_until_ = revision;
 }
 
 // --- Reading ---
@@ -170,7 +179,7 @@ void ServiceHistory::History(const Caller& caller, v1::ServiceHistoryRequest req
           [this, caller, request = std::move(request),
            done = std::move(done)](absl::StatusOr<v1::RegistryHeader> header) mutable {
             if (!header.ok()) return done(header.status());
-            IsCurrent();
+            IsCurrent(member_.registry.catalog().revision().value());
             v1::ServiceHistoryResponse response = SearchEvents(
                 store_, member_.registry.catalog(), member_.kernel.VisibleTo(caller, internal::SERVICE_READ),
                 request, member_.wall_clock_ms());
@@ -204,6 +213,7 @@ void ServiceHistory::Inspect(const Caller& caller, v1::InspectInstanceRequest re
           response.set_kept_by("held");
           response.set_kept_because("too few instances of the service are healthy, so it is a last resort");
         }
+        if (HeartbeatLeasesOf(*instance).empty() && !instance->shown.held()) return done(std::move(response));
         auto finish = [response = std::move(response),
                        done = std::move(done)](const absl::StatusOr<std::string>& timers) mutable {
           AddTimers(timers, &response);

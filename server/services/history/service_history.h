@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "server/services/history/departure_log.h"
 #include "server/services/history/history_exchange.h"
@@ -51,6 +52,9 @@ class ServiceHistory {
   void Inspect(const Caller& caller, v1::InspectInstanceRequest request,
                Done<v1::InspectInstanceResponse> done);
 
+  // Calls `done` when the member can stop without cutting off another one that fetches the history.
+  void AwaitReaders(absl::AnyInvocable<void()> done) { exchange_.AwaitReaders(std::move(done)); }
+
   size_t bytes() const { return store_.bytes(); }
 
  private:
@@ -59,7 +63,8 @@ class ServiceHistory {
   void OnWait(const v1::Instance& instance, const std::optional<ExpiryVerdict>& verdict);
   void AddWait(const ServiceName& name, v1::ServiceEvent event);
   // False while the member applies what has happened before its start, because the times would be wrong.
-  bool IsCurrent();
+  // `revision` is the last one whose changes have all been told.
+  bool IsCurrent(int64_t revision);
   void Tick();
 
   // Calls `done` when the caller may read the service, if there is one, and the catalog is fresh enough.
@@ -69,10 +74,12 @@ class ServiceHistory {
 
   const Dependencies member_;
   EventStore store_{kMostBytes};
-  HistoryExchange exchange_{member_.kernel, member_.registry.queries(), store_};
+  HistoryExchange exchange_{member_.kernel, member_.registry.queries(), store_,
+                            [this] { IsCurrent(member_.registry.catalog().revision().value()); }};
   DepartureLog departures_{member_.log};
   std::optional<uint64_t> current_since_rebuild_;  // Registry::rebuilds() when IsCurrent() turned true
   int64_t timely_until_ = 0;                       // Events up to this revision were applied without a lag.
+  bool has_lagged_ = false;
   absl::Duration ticked_at_;
 
   internal::HistoryPart new_waits_;  // since the last tick

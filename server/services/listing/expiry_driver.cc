@@ -208,7 +208,7 @@ void ExpiryDriver::Refresh(const ServiceName& name, Service& service) {
 }
 
 void ExpiryDriver::Review() {
-  size_t instances = awaited_beside_life_ = 0;
+  size_t instances = awaited_in_services_ = 0;
   for (auto& [name, service] : services_) {
     if (service.due.empty()) continue;
     Refresh(name, service);
@@ -239,7 +239,7 @@ bool ExpiryDriver::ReviewInstance(storage::LeaseId id, const Due& due, Service& 
   if (due.waits_with_fleet) facts.fleet_wait_ends = absl::InfiniteDuration();
   const bool waits = JudgeExpiry(facts).waits;
   if (!waits) lessor_.Reconsider(id);
-  if (waits && service.life.any_seen_at > MissedAt(*times)) ++awaited_beside_life_;
+  if (waits && service.life.any_seen_at > MissedAt(*times)) ++awaited_in_services_;
   return waits;
 }
 

@@ -92,7 +92,7 @@ class ExpiryDriver final : private ExpiryPolicy {
   absl::Duration DelayedUntil(storage::LeaseId id, const LeaseTimes& times, SignsOfLife* life) override;
   bool MayCheckpoint(storage::LeaseId id) override;
   std::optional<absl::Duration> DelayCheckpointStep() override;
-  size_t awaited() const override { return std::max(silence_.awaited(), awaited_beside_life_); }
+  size_t awaited() const override { return std::max(silence_.awaited(), awaited_in_services_); }
 
   ExpiryVerdict JudgeDueLease(storage::LeaseId id, const LeaseTimes& times);
   ExpiryFacts FactsOf(const LeaseTimes& times) const { return {lessor_.counted(), times, longest_delay_}; }
@@ -124,7 +124,7 @@ class ExpiryDriver final : private ExpiryPolicy {
   absl::Duration silence_counted_at_ = listing_limits::kNever;
   CheckpointBudget budget_;
   std::map<ServiceName, Service> services_;  // that have had a due instance lately
-  size_t awaited_beside_life_ = 0;           // instances that wait although a few siblings live
+  size_t awaited_in_services_ = 0;           // instances that wait although a few siblings live
   std::unique_ptr<Timer> review_;
   Lifetime lifetime_;
 };

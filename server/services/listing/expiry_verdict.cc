@@ -74,7 +74,7 @@ ReasonText TextOf(ExpiryReason reason) {
     case kTooFewLive:
       return {"few-alive", "over 90% of the service is silent, so the network may have failed"};
     case kCannotBeHeld:
-      return {"", "its service is too small to be held, or holds are off"};
+      return {"", "no other rule keeps it, and its service cannot be held"};
     case kHoldIsReady:
       return {"", "the whole service is silent, and is held"};
     case kSiblingsAreNotDue:

@@ -2,6 +2,7 @@
 #ifndef CAIRN_SERVER_SERVICES_LISTING_LISTED_H_
 #define CAIRN_SERVER_SERVICES_LISTING_LISTED_H_
 
+#include <algorithm>
 #include <cstdint>
 
 #include "absl/container/inlined_vector.h"
@@ -14,6 +15,10 @@ namespace cairn::server {
 inline bool IsListed(const CatalogInstance& instance) { return storage::IsHealthy(instance.shown.state()); }
 inline bool IsListedOnMerit(const CatalogInstance& instance) {
   return IsListed(instance) && !instance.shown.held();
+}
+
+inline uint32_t HealthyOnMerit(const CatalogService& service) {
+  return static_cast<uint32_t>(service.healthy - std::min(service.healthy, service.held));
 }
 
 // A lease that has run out appears as 0.

@@ -63,6 +63,7 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
   }
   instance->lease = record.lease();
   instance->reported = record.reported();
+  instance->put_off_s = record.put_off_s();
   instance->registered_ms = record.registered_ms();
   instance->first_registered_ms = record.first_registered_ms();
   for (const internal::CheckRecord& check : record.checks()) {

@@ -47,6 +47,7 @@ struct CatalogInstance {
   int64_t lease = 0;  // 0: permanent
   cairn::v1::InstanceState reported = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
   bool address_is_taken = false;  // A newer instance answers one of its checks.
+  uint32_t put_off_s = 0;         // A hold has delayed its removal by this time.
   std::vector<CatalogTtlCheck> ttl_checks;
   int64_t registered_ms = 0;  // as in cairn.internal.InstanceRecord
   int64_t first_registered_ms = 0;

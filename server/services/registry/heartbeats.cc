@@ -75,6 +75,9 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
     if (generation > instance->shown.generation()) return false;
     if (generation != 0 && generation < instance->shown.generation()) {
       not_found_[i] = true;
+      const IdConflicts::Conflict* conflict =
+          service_.conflicts_.OnOutdatedHeartbeat(instance->shown, service_.kernel_.loop().Now());
+      if (conflict != nullptr && service_.on_conflict_ != nullptr) service_.on_conflict_(*conflict);
       return true;
     }
     // What is called below may change the catalog, and with it what `instance` points to.

@@ -1,6 +1,7 @@
 #include "server/services/registry/id_conflicts.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -11,15 +12,17 @@
 namespace cairn::server {
 namespace {
 
-// A move and its rollback make one return.
-constexpr int kReturnsOfConflict = 2;
+// During a move, the old and the new program may overlap for a heartbeat or two.
+constexpr int64_t kLossesOfConflict = 3;
 constexpr size_t kMostConflictAddresses = 16;
-constexpr size_t kMostMoves = 10'000;
-// Clients register again within their TTL. Those without one do so about every minute.
-constexpr absl::Duration kMoveMemoryWithoutTtl = absl::Minutes(2);
+constexpr size_t kMostSuspects = 10'000;
 
-bool IsConflict(const IdConflicts::Conflict& moves, absl::Duration now) {
-  return moves.returns >= kReturnsOfConflict && now < moves.ends;
+bool IsConflict(const IdConflicts::Conflict& suspect, absl::Duration now) {
+  return suspect.losses >= kLossesOfConflict && now < suspect.ends;
+}
+
+std::string SuspectKeyOf(const v1::Instance& instance) {
+  return storage::InstanceKeyOf({instance.namespace_(), instance.service(), instance.id()});
 }
 
 }  // namespace
@@ -31,33 +34,50 @@ std::string IdConflicts::Conflict::Text() const {
                       MessageText(absl::StrJoin(addresses, " and ")), ", so callers see only one of them");
 }
 
-const IdConflicts::Conflict* IdConflicts::OnChanged(const InstanceChanged& change, absl::Duration now) {
-  if (change.before == nullptr || change.after == nullptr) return nullptr;
-  const v1::Instance& before = change.before->shown;
-  const v1::Instance& after = change.after->shown;
-  if (before.address() == after.address() && meaning::MainPortOf(before) == meaning::MainPortOf(after))
-    return nullptr;
+const IdConflicts::Conflict* IdConflicts::OnOutdatedHeartbeat(const v1::Instance& current,
+                                                              absl::Duration now) {
   if (now - swept_at_ > absl::Seconds(10)) {
     std::erase_if(by_generation_, [now](const auto& each) { return each.second->ends <= now; });
-    std::erase_if(moves_, [now](const auto& each) { return each.second.ends <= now; });
+    std::erase_if(suspects_, [now](const auto& each) { return each.second.ends <= now; });
     swept_at_ = now;
   }
-  const std::string key = storage::InstanceKeyOf({after.namespace_(), after.service(), after.id()});
-  if (moves_.size() >= kMostMoves && !moves_.contains(key)) return nullptr;
-  Conflict& moves = moves_[key];
-  by_generation_.erase(moves.generation);
-  // The program at the former address was dead if its TTL had run out.
-  if (moves.ends <= now || before.expired())
-    moves = {{after.namespace_(), after.service()}, after.id(), {meaning::AddressWithPort(before)}};
-  moves.ends = now + (after.ttl_s() == 0 ? kMoveMemoryWithoutTtl
-                                         : absl::Seconds(std::max(before.ttl_s(), after.ttl_s())));
-  const std::string address = meaning::AddressWithPort(after);
-  const bool returns = moves.addresses.contains(address);
-  if (returns) ++moves.returns;
-  if (moves.addresses.size() < kMostConflictAddresses) moves.addresses.insert(address);
-  moves.generation = after.generation();
-  if (IsConflict(moves, now)) by_generation_[moves.generation] = &moves;
-  return returns && moves.returns == kReturnsOfConflict ? &moves : nullptr;
+  const std::string key = SuspectKeyOf(current);
+  if (suspects_.size() >= kMostSuspects && !suspects_.contains(key)) return nullptr;
+  Conflict& suspect = suspects_[key];
+  if (suspect.ends <= now) {
+    by_generation_.erase(suspect.generation);
+    suspect = {{current.namespace_(), current.service()}, current.id()};
+  }
+  // A program that only repeats its heartbeat does not fight for the id.
+  if (std::exchange(suspect.lost_to, current.generation()) == current.generation()) return nullptr;
+  ++suspect.losses;
+  // The loser's TTL is not known before it registers again, which it does at once.
+  suspect.ends = now + std::max({suspect.longest_ttl, absl::Seconds(current.ttl_s()), absl::Seconds(2)});
+  NoteRegistration(current, suspect, now);
+  return suspect.losses == kLossesOfConflict ? &suspect : nullptr;
+}
+
+void IdConflicts::OnChanged(const InstanceChanged& change, absl::Duration now) {
+  if (change.before == nullptr) return;
+  const auto found = suspects_.find(SuspectKeyOf(change.before->shown));
+  if (found == suspects_.end()) return;
+  if (change.after == nullptr) {
+    by_generation_.erase(found->second.generation);
+    suspects_.erase(found);
+  } else if (now < found->second.ends) {
+    NoteRegistration(change.after->shown, found->second, now);
+  }
+}
+
+void IdConflicts::NoteRegistration(const v1::Instance& instance, Conflict& conflict, absl::Duration now) {
+  if (conflict.addresses.size() < kMostConflictAddresses)
+    conflict.addresses.insert(meaning::AddressWithPort(instance));
+  if (const absl::Duration ttl = absl::Seconds(instance.ttl_s()); ttl > conflict.longest_ttl) {
+    conflict.longest_ttl = ttl;
+    conflict.ends = std::max(conflict.ends, now + ttl);
+  }
+  by_generation_.erase(std::exchange(conflict.generation, instance.generation()));
+  if (IsConflict(conflict, now)) by_generation_[conflict.generation] = &conflict;
 }
 
 const IdConflicts::Conflict* IdConflicts::OfGeneration(int64_t generation) const {
@@ -67,8 +87,8 @@ const IdConflicts::Conflict* IdConflicts::OfGeneration(int64_t generation) const
 
 std::vector<const IdConflicts::Conflict*> IdConflicts::All(absl::Duration now) const {
   std::vector<const Conflict*> conflicts;
-  for (const auto& [key, moves] : moves_) {
-    if (IsConflict(moves, now)) conflicts.push_back(&moves);
+  for (const auto& [key, suspect] : suspects_) {
+    if (IsConflict(suspect, now)) conflicts.push_back(&suspect);
   }
   return conflicts;
 }

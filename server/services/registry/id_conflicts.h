@@ -1,6 +1,7 @@
-// Notices two programs that register the same id at different addresses. Each loses the instance with its
-// next heartbeat and registers again, so the address keeps returning to an earlier one. A program that moves,
-// and even one that moves back, does not do that.
+// Notices programs that register the same id. Each one finds with its next heartbeat that it was replaced,
+// and registers again. A program that moves leaves nobody behind who sends such heartbeats.
+//
+// A member knows only the conflicts of the programs that call it.
 //
 // Thread safety: none. All times are the loop's.
 #ifndef CAIRN_SERVER_SERVICES_REGISTRY_ID_CONFLICTS_H_
@@ -20,25 +21,32 @@ namespace cairn::server {
 class IdConflicts {
  public:
   struct Conflict {
-    // Equal on all members, and for as long as the same programs take part.
+    // It stays the same for as long as the same programs take part.
     std::string Text() const;
 
     ServiceName name;
     std::string id;
     std::set<std::string> addresses = {};  // with their ports
-    int64_t returns = 0;                   // to one of those
-    int64_t generation = 0;                // of the latest move
-    absl::Duration ends = {};              // unless the address changes again
+    int64_t losses = 0;                    // how often a live program has lost the id
+    int64_t lost_to = 0;                   // the generation of the latest winner
+    int64_t generation = 0;                // of the latest registration
+    absl::Duration longest_ttl = {};
+    absl::Duration ends = {};  // unless a program loses the id again
   };
 
-  // Returns the conflict if this change has revealed it.
-  const Conflict* OnChanged(const InstanceChanged& change, absl::Duration now);
-  // Returns the conflict whose latest move is the registration with this generation.
+  // A heartbeat has named an earlier generation of `current`. Returns the conflict if this has revealed it.
+  const Conflict* OnOutdatedHeartbeat(const v1::Instance& current, absl::Duration now);
+  void OnChanged(const InstanceChanged& change, absl::Duration now);
+
+  bool empty() const { return suspects_.empty(); }
+  // Returns the conflict whose latest registration has this generation.
   const Conflict* OfGeneration(int64_t generation) const;
   std::vector<const Conflict*> All(absl::Duration now) const;
 
  private:
-  std::map<std::string, Conflict> moves_;  // of the ids that have moved lately, by key of the record
+  void NoteRegistration(const v1::Instance& instance, Conflict& conflict, absl::Duration now);
+
+  std::map<std::string, Conflict> suspects_;  // by key of the record
   std::map<int64_t, const Conflict*> by_generation_;
   absl::Duration swept_at_ = -absl::InfiniteDuration();
 };

@@ -93,11 +93,7 @@ void RegistryService::OnChanged(std::string_view key, const std::string_view* va
   InstanceChanged change;
   const CatalogService* service = catalog_.Apply(key, value, revision, &change);
   if (service == nullptr) return;
-  // A member that catches up applies the moves of days within seconds.
-  if (change.before != nullptr && ready() && !kernel_.IsCatchingUp()) {
-    const IdConflicts::Conflict* conflict = conflicts_.OnChanged(change, kernel_.loop().Now());
-    if (conflict != nullptr && on_conflict_ != nullptr) on_conflict_(*conflict);
-  }
+  if (!conflicts_.empty()) conflicts_.OnChanged(change, kernel_.loop().Now());
   if (on_change_ != nullptr) on_change_(*service, change, revision, feed_.author());
   changes_[service->name].push_back(std::move(change));
 }

@@ -292,7 +292,7 @@ void RegistryService::ProposeRegistrations(const Caller& caller, Registrations& 
                  result->set_generation(applied.generation());
                  result->set_ttl_s(applied.ttl_s());
                  if (const IdConflicts::Conflict* conflict = conflicts_.OfGeneration(applied.generation()))
-                   result->set_warning(conflict->Text() + ": give each its own id, or none");
+                   result->set_warning(conflict->Text() + ": give each its own id");
                }
                // Nothing was done, and not because of the instances: the call as a whole failed, as clients
                // expect of a member that has no quorum.

@@ -135,7 +135,10 @@ def test_an_instance_shows_its_times_and_a_heartbeat_writes_nothing(cairn, clust
     assert "30 days" in cairn("service", "register", "timed", "10.0.0.1", "--ttl", "31d", code=2)
 
     register(cluster, "timed", ["b"], ttl_s=2, remove_after_s=3600)
-    await_event(cairn, "critical", "timed", "--id", "b")
+    cairn("service", "drain", "timed", "b")  # It hides the expiry.
+    cairn("service", "heartbeat", "timed", "b")
+    wait_until(lambda: ("draining", "no heartbeat for 2 s") in story(cairn, "timed"), PATIENCE, "the expiry", 0.1)
+    cairn("service", "drain", "timed", "b", "--cancel")
     expired = cairn.json("service", "status", "timed", "b")["times"]
     assert 0 < expired["last_heartbeat_ms"] <= expired["state_since_ms"] - 2000 < expired["removal_ms"]
 
@@ -154,6 +157,7 @@ def test_a_wait_and_a_hold_name_their_rule(server, cli):
         register(cluster, "whole", range(3), ttl_s=3, remove_after_s=3600)
         await_rule("whole", "held")
         assert "kept by       held: too few instances" in cairn("service", "status", "whole", "1")
+        wait_until(lambda: events(cairn, "whole")[-1]["healthy"] == 0, PATIENCE, "a count without the held ones")
         assert dict(story(cairn, "whole", "--id", "1"))["held"].startswith("no heartbeat for 3 s; it stays listed")
 
         register(cluster, "fleet", range(500), ttl_s=2)
@@ -206,11 +210,11 @@ def test_the_history_outlasts_a_rolling_restart_a_lag_and_a_lost_member(server, 
         cluster.members[late].resume()
         await_copy(late, leader)
 
-        for member in range(3):
-            cluster.members[member].kill()
+        for member in sorted(range(3), key=lambda each: each == leader):  # as fast as docs/operations.md allows
+            cluster.members[member].terminate()
             cluster.members[member].start()
-            cluster.wait_until_ready()
-            await_copy(member, (member + 1) % 3)
+            wait_until(lambda: cairn("health", "--cluster") is not None, PATIENCE, "healthy members")
+        wait_until(lambda: all(history_at(each)[1] <= began + 5000 for each in range(3)), PATIENCE, "the history")
         cluster.members[0].kill()
         told, reach = history_at(1)
         assert (len(told), reach <= began + 5000) == (count + 1, True)
@@ -246,16 +250,16 @@ def test_events_name_the_user_and_only_what_the_caller_may_read(server, cli):
         ]
         assert "service read" in ann("service", "history", "web", "-n", "secret", code=1)
         grant(cluster.root, "ann", "service read", "default", "WEB")
-        assert ann("service", "discover", "WEB", code=3).endswith("There is Web in namespace default\n")
-        assert "Web in namespace default, and web in namespace secret" in root("service", "discover", "WEB", code=3)
-        assert "There is" not in root("service", "discover", "Web", "--zone", "north", code=3)
+        assert ann("service", "discover", "WEB", code=3).endswith("Did you mean Web in namespace default?\n")
+        assert "Web in namespace default, or web in namespace secret" in root("service", "discover", "WEB", code=3)
+        assert "Did you mean" not in root("service", "discover", "Web", "--zone", "north", code=3)
 
 
 def test_two_programs_with_one_id_are_named_but_not_one_that_moves(cairn, cluster, tmp_path):
     def conflicts():
         return [each["text"] for each in cairn.json("doctor", code=None)["findings"] if each["check"] == "instance-id"]
 
-    for host in (1, 2, 1, 3, 4):  # It moves, moves back, and moves on.
+    for host in (1, 2, 1, 2, 1, 2):  # Deployments and their rollbacks
         assert "several programs" not in cairn(
             "service", "register", "moves", f"10.0.0.{host}", "--id", "a", "--ttl=1h"
         )
@@ -314,22 +318,44 @@ class Port:
 
 def test_a_failed_instance_does_not_return_by_a_newcomers_answer(server, cli):
     with AuthCluster(server, flags=FLAGS) as cluster:
-        port, cairn = Port(cluster), client_of(cli, cluster)
-        port.register("dead")
-        port.fail("dead")
-        port.register("newcomer")
-        port.open()
-        port.await_check("dead", passes=False, note="a newer instance has taken this address and port")
-        port.await_check("newcomer", passes=True)
-        assert "a newer instance has taken" in story(cairn, "dead")[-1][1]
+        ports, cairn = [Port(cluster) for _ in range(8)], client_of(cli, cluster)
+        for number, port in enumerate(ports):
+            port.register(f"dead{number}")
+        for number, port in enumerate(ports):
+            port.fail(f"dead{number}")
+            port.register(f"new{number}")
+        for number, port in enumerate(ports):  # Each newcomer fails once, so either check may pass first.
+            port.await_check(f"new{number}", passes=False)
+            port.open()
+        for number, port in enumerate(ports):
+            port.await_check(f"dead{number}", passes=False, note="a newer instance has taken this address and port")
+            port.await_check(f"new{number}", passes=True)
+        assert story(cairn, "dead0")[-1] == ("critical", "a newer instance has taken its address and port")
+        ports[0].register("dead0")
+        ports[0].await_check("dead0", passes=True)
+
         cluster.members[0].kill()
         cluster.start()
-        wait_until(lambda: metric_total(cluster.members[0], "cairn_health_check_runs_total") > 6, PATIENCE, "new runs")
-        assert events(cairn, "dead") == []
-        port.await_check("dead", passes=False)
-        port.register("dead")
-        port.await_check("dead", passes=True)
-        port.socket.close()
+        wait_until(lambda: metric_total(cluster.members[0], "cairn_health_check_runs_total") > 48, PATIENCE, "new runs")
+        assert events(cairn, "dead1") == []
+        ports[1].await_check("dead1", passes=False)
+        for port in ports:
+            port.socket.close()
+
+
+def test_a_failed_check_of_something_else_takes_no_port(cluster):
+    port, database = Port(cluster), Port(cluster)
+    checks = [
+        {"id": name, "tcp": {}, "port": each.number, "interval_ms": 1000, "failing_after": 1}
+        for name, each in (("database", database), ("own", port))
+    ]
+    register(cluster, "has-database", ["a"], address="127.0.0.1", ports=[{"number": port.number}], checks=checks)
+    database.fail("has-database")
+    port.register("joins")
+    database.open()
+    port.await_check("has-database", passes=True)
+    port.socket.close()
+    database.socket.close()
 
 
 @pytest.mark.parametrize("day", ["restart", "both register", "first start"])

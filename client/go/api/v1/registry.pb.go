@@ -174,7 +174,7 @@ const (
 	ServiceEvent_KIND_REGISTERED ServiceEvent_Kind = 1
 	// A registration has replaced an instance with the same id.
 	ServiceEvent_KIND_REPLACED ServiceEvent_Kind = 2
-	// Its state has changed, or its hold has ended.
+	// Its state, its hold or the reason for either has changed.
 	ServiceEvent_KIND_CHANGED ServiceEvent_Kind = 3
 	// Its weight or metadata was edited.
 	ServiceEvent_KIND_EDITED ServiceEvent_Kind = 4
@@ -3990,7 +3990,7 @@ type ServiceEvent struct {
 	Cause string `protobuf:"bytes,11,opt,name=cause,proto3" json:"cause,omitempty"`
 	// Who has made the change. Empty without a login, and for expiries and checks.
 	User string `protobuf:"bytes,12,opt,name=user,proto3" json:"user,omitempty"`
-	// How many instances of the service were PASSING or WARNING afterwards.
+	// How many instances of the service were PASSING or WARNING afterwards, and not held.
 	Healthy uint32 `protobuf:"varint,13,opt,name=healthy,proto3" json:"healthy,omitempty"`
 	// How many instances the service had afterwards.
 	Instances uint32 `protobuf:"varint,14,opt,name=instances,proto3" json:"instances,omitempty"`
@@ -4273,7 +4273,7 @@ type ServiceHealthPoint struct {
 
 	// Milliseconds since 1970.
 	TimeMs int64 `protobuf:"varint,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// Instances that were PASSING or WARNING.
+	// Instances that were PASSING or WARNING, and not held.
 	Healthy uint32 `protobuf:"varint,2,opt,name=healthy,proto3" json:"healthy,omitempty"`
 	// All instances.
 	Instances uint32 `protobuf:"varint,3,opt,name=instances,proto3" json:"instances,omitempty"`

@@ -64,8 +64,6 @@ TEST(EventStoreTest, ACopyInPartsOfAnySizeHasEachEventOnceWithItsEarliestTime) {
   for (const size_t part_bytes : {1U, 500U, 5'000U, 1U << 20}) {
     EventStore source(1 << 20);
     EventStore copy(1 << 20);
-    source.NoteGap(3);
-    copy.NoteGap(9'000);
     for (int64_t i = 0; i < 600; ++i) {
       const ServiceName name{"default", "s" + std::to_string(random() % 4)};
       const std::string id = std::to_string(random());
@@ -77,7 +75,6 @@ TEST(EventStoreTest, ACopyInPartsOfAnySizeHasEachEventOnceWithItsEarliestTime) {
       part = source.Export(part.next(), part_bytes);
       copy.Import(part);
     } while (part.has_next());
-    copy.FinishImport(part);
     v1::ServiceHistoryRequest all;
     all.set_limit(1000);
     EXPECT_EQ(HistoryOf(copy, "", 10'000, all).events_size(), 600);

@@ -146,7 +146,7 @@ export function HistoryPage({ params }: { params: Params }) {
       <Head
         title="History"
         crumbs={[["Services", href("services")], ...serviceCrumb]}
-        lead={reach && `Of ${service || "all services that you may read"}. It reaches back to ${time(reach)}.`}
+        lead={reach && `The events of ${service || "all services that you may read"} reach back to ${time(reach)}.`}
         command={cairn("service history", service ? [service] : [], {
           id,
           address: target,
