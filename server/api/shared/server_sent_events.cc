@@ -11,6 +11,8 @@ namespace {
 constexpr absl::Duration kPingAfterSilence = absl::Seconds(10);
 constexpr absl::Duration kPingIsOverdue = absl::Seconds(3);
 constexpr absl::Duration kPingTimeLimit = absl::Seconds(20);
+// A rollout blames a release for a crash within this time.
+constexpr absl::Duration kProbesAfterEvent = absl::Seconds(5);
 
 }  // namespace
 
@@ -51,6 +53,7 @@ void ServerSentEvents::Begin(HttpReply reply) {
 }
 
 bool ServerSentEvents::Send(std::string text) {
+  if (checks_.pings != nullptr && text.starts_with("id: ")) event_at_ = checks_.pings->Now();
   if (stream_.has_value()) return stream_->Send(std::move(text));
   if (!is_over_) early_ += text;
   return true;
@@ -73,6 +76,8 @@ void ServerSentEvents::Close() {
 bool ServerSentEvents::AnswersPings() {
   if (checks_.pings == nullptr) return true;
   const absl::Duration now = checks_.pings->Now();
+  // A proxy such as HAProxy notices a dead client only when it writes. A comment needs no answer.
+  if (now - event_at_ < kProbesAfterEvent) Send(":\n\n");
   if (now < next_ping_at_) return now < overdue_at_;
   // Repeat the ping, because the answer is a request of its own and can get lost.
   next_ping_at_ = now + kPingIsOverdue / 2;

@@ -63,6 +63,7 @@ class ServerSentEvents : public std::enable_shared_from_this<ServerSentEvents> {
   // A client that is still starting has no report to repeat, and gets no ping.
   absl::Duration next_ping_at_ = absl::InfiniteDuration();
   absl::Duration overdue_at_ = absl::InfiniteDuration();
+  absl::Duration event_at_ = -absl::InfiniteDuration();
   std::unique_ptr<Timer> ping_limit_;
 };
 
