@@ -131,11 +131,11 @@ internal::HistoryPart EventStore::Export(const internal::HistoryPlace& from, siz
     sent.set_service(name.service);
     // A member that asks only for recent events has the older ones itself.
     if (from.from_revision() == 0) sent.set_forgotten_until_ms(service.forgotten_until_ms);
-    bytes += name.name_space.size() + name.service.size();
     for (; event != service.events.end() && bytes < most_bytes; ++event) {
       event->WriteTo(sent.add_events());
       bytes += event->bytes();
     }
+    bytes += name.name_space.size() + name.service.size();
     if (event == service.events.end()) continue;
     internal::HistoryPlace& next = *part.mutable_next() = from;
     next.set_namespace_(name.name_space);

@@ -23,6 +23,7 @@ ACTUATOR = {
     "management.endpoint.env.show-values": "always",
     "management.endpoint.configprops.show-values": "always",
     "management.health.livenessstate.enabled": "true",
+    "management.metrics.observations.include-active-long-task-timer": "true",
     "cairn.health-interval": "1s",
 }
 
@@ -186,8 +187,7 @@ def test_a_health_group_leaves_out_an_indicator_that_is_always_down(cluster, sho
 
 @needs_prometheus
 def test_the_manuals_queries_abort_a_release_that_fails_requests(program, shop_of, boot, tmp_path):
-    gauge = "http_server_requests_active_seconds_" + ("count" if boot.startswith("3.") else "gcount")
-    further = FURTHER_METRICS.replace("http_requests_in_flight", gauge)
+    further = FURTHER_METRICS.replace("http_requests_in_flight", "http_server_requests_active_seconds_count")
     metrics = [{"name": name, **terms} for name, terms in yaml.safe_load(SPRING_METRICS + further).items()]
     with contextlib.ExitStack() as stack:
         prometheus = stack.enter_context(contextlib.closing(Prometheus(tmp_path)))

@@ -28,9 +28,22 @@ class RegistryScenesTest : public ScenesTest {
   RegistryScenesTest() : ScenesTest(11) {
     NodeOptions options;
     options.election_timeout = kElection;
-    for (uint64_t id = 1; id <= 3; ++id) Add(id, 3, options).Start();
+    for (uint64_t id = 1; id <= 3; ++id) Start(Add(id, 3, options));
     RunUntil([this] { return Leader() != nullptr; });
     RunFor(absl::Seconds(1));
+  }
+
+  void TearDown() override {
+    waits_.clear();
+    ScenesTest::TearDown();
+  }
+  void Start(Member& member) {
+    member.Start();
+    waits_.try_emplace(member.id(), member.node());
+  }
+  void Crash(Member& member, bool silent) {
+    waits_.erase(member.id());
+    member.Crash(silent);
   }
 
   void RunUntil(const std::function<bool()>& reached) { ASSERT_TRUE(ScenesTest::RunUntil(reached)); }
@@ -72,6 +85,8 @@ class RegistryScenesTest : public ScenesTest {
     return std::all_of(members_.begin(), members_.end(),
                        [&](auto& member) { return !member->running() || what(Record(*member, id)); });
   }
+
+  std::map<raft::NodeId, sim::FleetWaits> waits_;
 };
 
 const auto kExpired = [](const auto& record) { return record.has_value() && record->expired(); };
@@ -94,10 +109,10 @@ TEST_F(RegistryScenesTest, WithoutHeartbeatsItIsCriticalInTimeAndRemovedLater) {
 TEST_F(RegistryScenesTest, HeartbeatsKeepItWhileLeadersComeAndGo) {
   Do(storage::RegisterCommand("1", kTtl));
   for (int second = 0; second < 60; ++second) {
-    if (second % 15 == 5 && Leader() != nullptr) Leader()->Crash(/*silent=*/second % 2 == 0);
+    if (second % 15 == 5 && Leader() != nullptr) Crash(*Leader(), /*silent=*/second % 2 == 0);
     if (second % 15 == 12) {
       for (auto& member : members_) {
-        if (!member->running()) member->Start();
+        if (!member->running()) Start(*member);
       }
     }
     Heartbeat("1");
@@ -111,11 +126,11 @@ TEST_F(RegistryScenesTest, AfterALongTimeWithoutAQuorumThereIsAWholeTtl) {
   RunFor(absl::Seconds(kTtl - 2));  // little is left of it
   Member* leader = Leader();
   Member* other = members_[0].get() == leader ? members_[1].get() : members_[0].get();
-  leader->Crash(/*silent=*/false);
-  other->Crash(/*silent=*/false);
+  Crash(*leader, /*silent=*/false);
+  Crash(*other, /*silent=*/false);
   RunFor(absl::Seconds(3 * kTtl));
-  leader->Start();
-  other->Start();
+  Start(*leader);
+  Start(*other);
   RunUntil([this] { return Leader() != nullptr; });
   RunFor(absl::Seconds(kTtl - 1));
   EXPECT_TRUE(AllShow("1", kAlive));
@@ -143,17 +158,15 @@ TEST_F(RegistryScenesTest, ElectionsInARowDoNotKeepADeadInstance) {
       EXPECT_TRUE(kAlive(Record(*Leader(), "1")));
     }
     Member* leader = Leader();
-    leader->Crash(/*silent=*/false);
+    Crash(*leader, /*silent=*/false);
     RunUntil([this] { return Leader() != nullptr; });
-    leader->Start();
+    Start(*leader);
   }
   EXPECT_FALSE(kAlive(Record(*Leader(), "1")));
 }
 
 TEST_F(RegistryScenesTest, AFleetOutlastsItsSilenceAndANewLeaderAndItsLateHeartbeatsShareEntries) {
   constexpr int kFleet = 3000;
-  std::map<raft::NodeId, sim::FleetWaits> waits;
-  for (const auto& member : members_) waits.try_emplace(member->id(), member->node());
   int answered = 0;
   for (int i = 0; i < kFleet; ++i) {
     Leader()->node().Propose(Caller::Anonymous(),
@@ -162,8 +175,7 @@ TEST_F(RegistryScenesTest, AFleetOutlastsItsSilenceAndANewLeaderAndItsLateHeartb
   }
   RunUntil([&] { return answered == kFleet; });
   RunFor(absl::Seconds(3 * kTtl));
-  waits.erase(Leader()->id());
-  Leader()->Crash(/*silent=*/false);
+  Crash(*Leader(), /*silent=*/false);
   RunFor(absl::Seconds(3 * kTtl));
   EXPECT_EQ(Leader()->node().GetStats().awaited_instances, kFleet);
 
