@@ -53,7 +53,7 @@ std::string CauseOfRemoval(const CatalogInstance& removed, AuthorKind author) {
   if (author == AuthorKind::kClient) return "deregistered";
   // A hold delays the removal, and a drain hides the state.
   if (gone.expired() && (removed.put_off_s > 0 || gone.state() != v1::INSTANCE_STATE_CRITICAL))
-    return absl::StrCat("its TTL ran out ", gone.remove_after_s() + removed.put_off_s, " s before");
+    return absl::StrCat(gone.remove_after_s() + removed.put_off_s, " s after its TTL ran out");
   uint32_t after_s = gone.expired() ? gone.remove_after_s() : UINT32_MAX;
   std::string why = "its TTL ran out";
   for (int at = 0; at < std::min(gone.checks_size(), gone.check_status_size()); ++at) {
@@ -170,7 +170,8 @@ std::optional<Event> EventOfChange(const InstanceChanged& change, const storage:
                                                     : change.before->shown.state());
   event.set_cause(EventText(cause));
   // One instance's command can begin or end the holds of its siblings, which that user has not asked for.
-  const bool is_side_effect = kind == Event::KIND_HELD || cause == kHoldHasEnded;
+  const bool is_side_effect =
+      kind == Event::KIND_HELD || (cause == kHoldHasEnded && event.state() != v1::INSTANCE_STATE_DRAINING);
   if (author != nullptr && !is_side_effect) event.set_user(EventText(author->user));
   return event;
 }

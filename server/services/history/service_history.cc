@@ -154,18 +154,17 @@ void ServiceHistory::Tick() {
 
 void ServiceHistory::Prepare(const Caller& caller, const ServiceName& name, const v1::ReadOptions& read,
                              Done<v1::RegistryHeader> done) {
-  std::vector<storage::OwnedNeed> needs;
-  if (!name.service.empty())
-    needs.emplace_back(storage::Need::Service(internal::SERVICE_READ, name.name_space, name.service));
   // The wait for a fresh catalog comes first, so that the rights are checked in the turn of the answer.
-  member_.registry.Barrier(caller, read,
-                           [this, alive = lifetime_.token(), caller, needs = std::move(needs),
-                            done = std::move(done)](absl::StatusOr<v1::RegistryHeader> header) mutable {
-                             if (!alive) return done(TableFeed::Stopping());
-                             if (!header.ok() || needs.empty()) return done(std::move(header));
-                             const absl::Status allowed = member_.kernel.Check(caller, needs[0].view());
-                             allowed.ok() ? done(std::move(header)) : done(allowed);
-                           });
+  member_.registry.Barrier(
+      caller, read,
+      [this, alive = lifetime_.token(), caller, name,
+       done = std::move(done)](absl::StatusOr<v1::RegistryHeader> header) mutable {
+        if (!alive) return done(TableFeed::Stopping());
+        if (!header.ok() || name.service.empty()) return done(std::move(header));
+        const absl::Status allowed = member_.kernel.Check(
+            caller, storage::Need::Service(internal::SERVICE_READ, name.name_space, name.service));
+        allowed.ok() ? done(std::move(header)) : done(allowed);
+      });
 }
 
 void ServiceHistory::History(const Caller& caller, v1::ServiceHistoryRequest request,
