@@ -89,7 +89,8 @@ final class PropertiesBeans {
           new Setters(
               change, plan, originalsByBean.computeIfAbsent(name, unused -> new HashMap<>()));
       Set<String> bound =
-          InitMethods.planAround(() -> setters.plan(prefixOf(bean), live, before, after), live, plan);
+          InitMethods.planAround(
+              () -> setters.plan(prefixOf(bean), live, before, after), live, plan);
       // Boot reads most of its own settings once, such as server.port. Other keys below the same
       // prefix belong to another bean, as those of Hikari do.
       if (live.getClass().getName().startsWith("org.springframework.boot.")) {
