@@ -1,5 +1,6 @@
 #include "tests/simulation/judge.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <vector>
 
@@ -41,11 +42,13 @@ std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& sched
   return members;
 }
 
-bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds, bool prints_digests) {
+bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t asked_seeds,
+              bool prints_digests) {
   constexpr size_t kExplainedMisses = 3;
   SimLoop::is_never_busy = prints_digests;
   bool holds = true;
   for (const JudgeRow& row : rows) {
+    const uint64_t seeds = asked_seeds == 1 ? 1 : std::max(asked_seeds, row.least_seeds);  // 1 replays a miss
     std::vector<uint64_t> missed;
     std::string details;
     for (uint64_t seed = first_seed; seed < first_seed + seeds; ++seed) {

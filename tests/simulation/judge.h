@@ -20,6 +20,7 @@ struct JudgeRow {
   std::function<std::string(uint64_t seed)> run;
   uint64_t percent_allowed = 0;  // of misses, where chance can make a good day look bad
   uint64_t spare_misses = 0;     // beyond that share, so that a run of few seeds can have one
+  uint64_t least_seeds = 0;      // for a share that fewer seeds cannot measure
 };
 
 // When a member gives up history, and when it refuses writes.
@@ -38,7 +39,7 @@ std::vector<std::unique_ptr<Member>> MakeFounders(size_t count, Scheduler& sched
 void AddToDigest(uint64_t seen);
 
 // Prints the misses of each row with their seeds. Returns true if no row has too many.
-bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t seeds, bool prints_digests);
+bool RunJudge(std::span<const JudgeRow> rows, uint64_t first_seed, uint64_t asked_seeds, bool prints_digests);
 
 }  // namespace cairn::sim
 
