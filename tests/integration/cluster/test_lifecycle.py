@@ -290,7 +290,11 @@ def test_cluster_starts_from_its_yaml_as_it_is(server, api, tmp_path, folder):
     settings = [yaml.safe_load(file.read_text()) for file in files]
     addresses = [re.search(r"127\.0\.0\.1:(\d+)", text).group(0) for each in settings
                  for text in (each["listen-client-urls"], each["listen-peer-urls"])]
-    used = ports_in_use(int(address.split(":")[1]) for address in addresses)
+    ports = [int(address.split(":")[1]) for address in addresses]
+    # The kernel also lends ports above 32767 to clients, and a closed connection keeps its port for a minute.
+    with contextlib.suppress(TimeoutError):
+        wait_until(lambda: not ports_in_use(ports), 90, "free ports", 0.5)
+    used = ports_in_use(ports)
     if used:
         pytest.skip(f"ports of deploy/{folder} are in use: {used}")
     processes = [subprocess.Popen(["setpriv", "--pdeathsig", "KILL", server, f"--config-file={file}"], cwd=tmp_path,
