@@ -199,7 +199,7 @@ def test_bad_options_are_refused(plain, start, options, text):
 def test_an_instance_is_kept_until_it_is_closed(plain, operate, start):
     go = start(variables_of(plain))
     with pytest.raises(Refused, match="InvalidArgument"):
-        go.register("kept", "")
+        go.register("", "a")
     go("watch", query={"service": "kept"})
     go.register("kept", "a", ttl_s=2)
     go.register("kept", "b")

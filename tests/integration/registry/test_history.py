@@ -206,7 +206,7 @@ def test_the_history_outlasts_a_rolling_restart_a_lag_and_a_lost_member(server, 
         late = (leader + 1) % 3
         cluster.members[late].pause()
         Cairn(cli, "--endpoints", cluster.endpoints[leader])("service", "register", "web", "10.0.0.1")
-        time.sleep(3)  # The member must apply this change late.
+        time.sleep(3)  # allowed-sleep: the member must apply this change late
         cluster.members[late].resume()
         await_copy(late, leader)
 

@@ -68,7 +68,7 @@ void RolloutDesk::Look() {
     // The leader's notes and its own totals take turns, so that it too writes only one entry a second.
     const bool takes_turns = LedTerm() != 0 && rollout.guard.names_canaries();
     if (totals.has_value() && !takes_turns) {
-      Propose(rollout, *std::move(totals));
+      Propose(rollout, *totals);
       totals.reset();
     }
     if (LedTerm() == 0) continue;
