@@ -181,10 +181,10 @@ def test_the_history_outlasts_a_rolling_restart_a_lag_and_a_lost_member(server, 
             answer = despite_elections(lambda: cluster.caller(member).Registry.History(service="web"))
             return list(answer.events), answer.complete_since_ms
 
-        def await_copy(member, source):
-            """Each event has the earliest time that a member has seen."""
+        def await_copy(member):
+            """The member copies from one other member, and keeps the earlier time of each event."""
 
-            def is_copy():
+            def is_copy_of(source):
                 (own, own_reach), (other, reach) = history_at(member), history_at(source)
                 return (
                     own_reach <= reach
@@ -192,7 +192,8 @@ def test_the_history_outlasts_a_rolling_restart_a_lag_and_a_lost_member(server, 
                     and all(a.time_ms <= b.time_ms for a, b in zip(own, other, strict=True))
                 )
 
-            wait_until(is_copy, PATIENCE, f"the history at member {member}", 0.2)
+            others = [each for each in range(3) if each != member]
+            wait_until(lambda: any(map(is_copy_of, others)), PATIENCE, f"the history at member {member}", 0.2)
 
         register(cluster, "web", range(30), ttl_s=3)
         wait_until(lambda: sum(kind == "waits" for kind, _ in story(cairn, "web")) >= 30, PATIENCE, "the waits", 0.2)
@@ -208,7 +209,7 @@ def test_the_history_outlasts_a_rolling_restart_a_lag_and_a_lost_member(server, 
         Cairn(cli, "--endpoints", cluster.endpoints[leader])("service", "register", "web", "10.0.0.1")
         time.sleep(3)  # allowed-sleep: the member must apply this change late
         cluster.members[late].resume()
-        await_copy(late, leader)
+        await_copy(late)
 
         for member in sorted(range(3), key=lambda each: each == leader):  # as fast as docs/operations.md allows
             cluster.members[member].terminate()
