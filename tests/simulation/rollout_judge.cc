@@ -497,12 +497,12 @@ std::vector<JudgeRow> Rows() {
   std::vector<JudgeRow> rows;
   for (const bool is_good : {true, false}) {
     for (const Scenario& scenario : is_good ? GoodDays() : BadDays()) {
-      // Four seeds say little about a row that misses a third of them. It plays each size with each bake.
+      // A few seeds say little about a row that may miss a third of them. It plays each size and bake twice.
       const bool often_misses = scenario.percent_allowed >= 30 && scenario.percent_allowed < 100;
       rows.push_back(
           {absl::StrCat(is_good ? "A good release completes: " : "A bad release is aborted: ", scenario.name),
            [scenario, is_good](uint64_t seed) { return Play(scenario, is_good, seed); },
-           scenario.percent_allowed, scenario.percent_allowed > 0 ? 1U : 0U, often_misses ? 21U : 0U});
+           scenario.percent_allowed, scenario.percent_allowed > 0 ? 1U : 0U, often_misses ? 42U : 0U});
     }
   }
   return rows;
