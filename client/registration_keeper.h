@@ -51,8 +51,8 @@ class RegistrationKeeper {
     std::function<void(const absl::Status&)> on_trouble = nullptr;
     // While it returns false, the keeper sends nothing, so the TTLs run out. It must not call the keeper.
     std::function<bool()> is_alive = nullptr;
-    // It is registered, but something is wrong, such as another program with its id. Each text comes once. If
-    // this is unset, `on_trouble` gets the text.
+    // The keeper calls this once for each warning about a registered instance, such as another program with
+    // the same id. If this is unset, `on_trouble` gets the warning.
     std::function<void(const v1::Instance&, const std::string&)> on_warning = nullptr;
   };
 

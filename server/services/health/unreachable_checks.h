@@ -48,16 +48,16 @@ class UnreachableChecks {
   // Returns the member that must do the run, or 0 for this one.
   raft::NodeId BeforeRun(const RunningCheckPtr& running);
   static void OnResult(const ProbeResult& result, CheckDoubt& doubt);
-  // The check has failed often enough, and its last run reached nothing. `is_change` is true if the store
-  // does not have the failure yet.
+  // Call this when a check has failed often enough to turn critical, and its last run reached nothing.
+  // `is_change` is true if the store does not have the failure yet.
   void OnFailed(const std::string& key, const RunningCheckPtr& running, bool is_change);
   // Returns the time that the siblings of a held instance need to return too, or 0.
   absl::Duration TimeForReturns(const CheckedInstance& watched, const RunningCheck& running) const;
 
  private:
   const CatalogInstance* InstanceOf(const CheckedInstance& watched) const;
-  // Asks a second member, and with `is_change` the siblings. It then reports the failure, if that still
-  // holds.
+  // Asks a second member to run the check. If `is_change` is true, it also looks for a reachable sibling.
+  // Reports the failure if the answers confirm it.
   void Ask(const std::string& key, const RunningCheckPtr& running, bool is_change);
   // If a member does not answer, it asks the next one.
   void AskSecond(const std::string& key, const RunningCheckPtr& running, size_t skipped,

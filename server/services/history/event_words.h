@@ -20,8 +20,8 @@ bool TellsOfExpiry(std::string_view cause);
 // Fills the instance's id, address, port and both states.
 v1::ServiceEvent EventAbout(const v1::Instance& instance, v1::ServiceEvent::Kind kind);
 
-// Returns nothing for a change that callers do not notice. The event lacks its time, its revision, its
-// service and the counts. `author` may be null.
+// Describes a change as an event, or returns nothing if the service's clients would not notice it. The
+// caller adds the time, the revision and the counts. `author` may be null.
 std::optional<v1::ServiceEvent> EventOfChange(const InstanceChanged& change,
                                               const storage::ChangeAuthor* author);
 

@@ -24,7 +24,7 @@
 
 namespace cairn::server {
 
-// What the driver needs from the store and the registry.
+// ExpiryDriver reads the store and the registry, and proposes holds, through this interface.
 class ExpirySources {
  public:
   virtual ~ExpirySources() = default;

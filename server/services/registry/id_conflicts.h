@@ -21,7 +21,7 @@ namespace cairn::server {
 class IdConflicts {
  public:
   struct Conflict {
-    // It stays the same for as long as the same programs take part.
+    // Returns the warning. Its text changes only when another program joins the conflict.
     std::string Text() const;
 
     ServiceName name;
