@@ -111,6 +111,24 @@ absl::StatusOr<v1::GetRolloutResponse> ConfigClient::AbortRollout(const v1::Abor
   return Call(CallKind::kWrite, &v1::Config::Stub::AbortRollout, request);
 }
 
+absl::StatusOr<v1::ListProtectionsResponse> ConfigClient::ListProtections(
+    const v1::ListProtectionsRequest& request) {
+  return Call(CallKind::kRead, &v1::Config::Stub::ListProtections, request);
+}
+
+absl::StatusOr<v1::ListWaitingDraftsResponse> ConfigClient::ListWaitingDrafts(
+    const v1::ListWaitingDraftsRequest& request) {
+  return Call(CallKind::kRead, &v1::Config::Stub::ListWaitingDrafts, request);
+}
+
+absl::StatusOr<v1::ProtectResponse> ConfigClient::Protect(const v1::ProtectRequest& request) {
+  return Call(CallKind::kRepeatableWrite, &v1::Config::Stub::Protect, request);
+}
+
+absl::StatusOr<v1::UnprotectResponse> ConfigClient::Unprotect(const v1::UnprotectRequest& request) {
+  return Call(CallKind::kWrite, &v1::Config::Stub::Unprotect, request);
+}
+
 absl::StatusOr<v1::ReportConfigResponse> ConfigClient::Report(const v1::ReportConfigRequest& request) {
   return Call(CallKind::kRead, &v1::Config::Stub::ReportConfig, request);
 }

@@ -38,6 +38,9 @@ class ConfigClient {
   absl::StatusOr<v1::CheckItemResponse> CheckItem(const v1::CheckItemRequest& request);
   absl::StatusOr<v1::GetRolloutResponse> GetRollout(const v1::GetRolloutRequest& request);
   absl::StatusOr<v1::ListConfigClientsResponse> Clients(const v1::ListConfigClientsRequest& request);
+  absl::StatusOr<v1::ListProtectionsResponse> ListProtections(const v1::ListProtectionsRequest& request);
+  absl::StatusOr<v1::ListWaitingDraftsResponse> ListWaitingDrafts(
+      const v1::ListWaitingDraftsRequest& request);
 
   // --- Changing ---
   absl::StatusOr<v1::EditDraftResponse> EditDraft(const v1::EditDraftRequest& request);
@@ -50,6 +53,8 @@ class ConfigClient {
   absl::StatusOr<v1::GetRolloutResponse> PromoteRollout(const v1::PromoteRolloutRequest& request);
   absl::StatusOr<v1::GetRolloutResponse> PauseRollout(const v1::PauseRolloutRequest& request);
   absl::StatusOr<v1::GetRolloutResponse> AbortRollout(const v1::AbortRolloutRequest& request);
+  absl::StatusOr<v1::ProtectResponse> Protect(const v1::ProtectRequest& request);
+  absl::StatusOr<v1::UnprotectResponse> Unprotect(const v1::UnprotectRequest& request);
 
   // What a client says of its configuration. `counted` is false until its watch is known to a member.
   absl::StatusOr<v1::ReportConfigResponse> Report(const v1::ReportConfigRequest& request);

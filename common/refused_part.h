@@ -18,6 +18,9 @@ inline constexpr char kRefusedPart[] = "cairn-refused-bin";
 inline constexpr char kItemPart[] = "item:";
 inline constexpr char kSchemaPart[] = "schema";
 inline constexpr char kWholeRelease[] = "release";
+inline constexpr char kProtectionPart[] = "protection";
+// In the text of a protection's refusal, the next step follows this.
+inline constexpr char kBeforeNextStep[] = "; next: ";
 
 inline std::optional<std::string> RefusedPart(const absl::Status& status) {
   const auto part = status.GetPayload(kRefusedPart);

@@ -11,6 +11,7 @@
 #include "client/error.h"
 #include "client/terminal/text.h"
 #include "common/message_text.h"
+#include "common/refused_part.h"
 
 namespace cairn::client {
 namespace {
@@ -129,7 +130,15 @@ int Session::FailUsage(const absl::Status& status) {
 }
 
 void PrintError(std::ostream& err, Format format, const absl::Status& status, std::string_view next_step) {
-  const std::string message(status.message());
+  std::string message(status.message());
+  // A protection's refusal has its next step in its text, so that older clients show it too.
+  std::string own_step;
+  if (const size_t at = message.find(kBeforeNextStep);
+      at != std::string::npos && RefusedPart(status) == kProtectionPart) {
+    own_step = MessageText(message.substr(at + std::string_view(kBeforeNextStep).size()));
+    next_step = own_step;
+    message.resize(at);
+  }
   if (format == Format::kTable) {
     // The members' own errors already begin with the program's name.
     err << (message.starts_with("cairn: ") ? "" : "cairn: ") << MessageText(message) << '\n';

@@ -60,6 +60,7 @@ class Examination {
     LeaderSettings();
     SecretKeys();
     RejectedReleases();
+    OrphanedClients();
     Rollouts();
     Connections();
     Lag();
@@ -452,6 +453,18 @@ class Examination {
         absl::StrCat(clients, clients == 1 ? " client rejects" : " clients reject",
                      " the current release of a configuration"),
         "cairn config list shows the configurations, and cairn config describe shows the reasons");
+  }
+
+  void OrphanedClients() {
+    uint64_t clients = 0;
+    for (const MemberFacts& member : facts_.members) {
+      if (member.diagnosis.has_value()) clients += member.diagnosis->orphaned_clients();
+    }
+    if (clients == 0) return;
+    Add(Finding::WARNING, "deleted-config", 0,
+        absl::StrCat(clients, clients == 1 ? " client follows" : " clients follow",
+                     " a deleted configuration"),
+        "cairn doctor names them for a user with the right config read");
   }
 
   // Each member reports the same counts, unless it is behind.

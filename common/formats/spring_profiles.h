@@ -20,6 +20,8 @@ namespace cairn::formats {
 
 // The profile that is active if no other is named.
 inline constexpr char kDefaultProfile[] = "default";
+// The name of the configuration that all applications share.
+inline constexpr char kSharedApplication[] = "application";
 
 // The files that Spring Boot loads, strongest first.
 inline constexpr std::array<std::string_view, 3> kSpringFiles = {"application.properties", "application.yml",

@@ -86,3 +86,23 @@ def test_a_refusal_and_a_foreign_answer_lead_back_to_the_login(console):
     console.expect("Sign-in", within="body")
     console.driver.get(f"{console.url}?code=stolen&state=other")
     console.expect("belongs to no sign-on of this tab")
+
+
+def test_two_people_of_one_user_review_each_other(console, cluster):
+    name = "acme/prod/shop"
+    cluster.root.Config.Publish(namespace=name, edit={"set": [{"key": "pool", "value": "5"}]})
+    cluster.root.Config.Protect(protection={"scope": name, "review": True})
+    console.open("config", namespace=name)
+    sign_on(console, "ann")
+    console.act("Add an item", {"Key": "timeout", "Value": "3s"})
+    console.expect("you have edited the draft")
+    assert console.texts(".well button") == ["Publish in an emergency"]
+
+    console.script("sessionStorage.clear()")
+    console.devtools("Network.clearBrowserCookies")
+    console.open("overview")
+    console.driver.refresh()
+    sign_on(console, "cid")
+    console.click(f"{name} draft", near="Drafts that wait for your review")
+    console.act("Publish")
+    console.expect("written by operator (ann", "released by operator (cid", "timeout")

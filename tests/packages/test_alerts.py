@@ -70,6 +70,7 @@ CASES = {
     "CairnServicesDegraded": values("cairn_registry_degraded_services", "0x30", "1x30"),
     "CairnRolloutAborted": values("cairn_config_guard_aborts_total", "1x30", "0x15 1x15"),
     "CairnRolloutWaits": values("cairn_config_rollouts_waiting", "0x16 1 1 0x12", "1x30"),
+    "CairnProtectionOverridden": values("cairn_config_last_emergency_timestamp_seconds", "1x30", "0x15 900x15"),
     "CairnSecretKeyMissing": values("cairn_config_secret_keys_missing", "0x18 1 0x11", "1x30"),
     "CairnReleaseRejected": values('cairn_config_clients{state="rejecting"}', "0x18 3 0x11", "3x30"),
 }

@@ -35,7 +35,8 @@ cairn_library(cairn_simulation
     zookeeper_link.cc
           cluster.cc config_clients.cc config_history.cc health_clients.cc lock_clients.cc registry_clients.cc
     pod.cc pods.cc
-    judge.cc listing_judge.cc listing_world.cc rollout_judge.cc rollout_world.cc room_judge.cc room_world.cc
+    judge.cc listing_judge.cc listing_world.cc protection_judge.cc rollout_judge.cc rollout_world.cc
+    room_judge.cc room_world.cc
   LINK cairn_config cairn_health cairn_registry cairn_guard cairn_member_set cairn_node cairn_memory_engines
        cairn_peer_book cairn_zookeeper_core cairn_zookeeper_history)
 cairn_program(simulate COLD SOURCES simulate_main.cc memory.cc LINK cairn_simulation CLI11::CLI11)
@@ -66,6 +67,7 @@ cairn_simulation_test(zookeeper 600 --seed 50001 --seeds 30 --zookeeper)
 cairn_simulation_test(baking 600 --seed 70001 --seeds 30 --seconds 90 --baking)
 cairn_simulation_test(short_memory 600 --seed 80001 --seeds 40 --short-memory)
 cairn_simulation_test(listing 600 --seed 1 --seeds 9 --judge listing)
+cairn_simulation_test(protection 600 --seed 1 --seeds 10 --judge protection)
 cairn_simulation_test(rollout 600 --seed 1 --seeds 4 --judge rollout)
 cairn_simulation_test(room 600 --seed 1 --seeds 9 --judge room)
 cairn_simulation_test(observers 600 --seed 60001 --seeds 80 --observers)

@@ -29,6 +29,8 @@ std::span<const JudgeRow> RoomRows();
 std::span<const JudgeRow> ListingRows();
 // Which releases a rollout completes.
 std::span<const JudgeRow> RolloutRows();
+// Which releases pass a protection.
+std::span<const JudgeRow> ProtectionRows();
 
 // Returns the members of a new cluster with default settings. They have not started. Long days cost less with
 // slower heartbeats and elections.

@@ -300,7 +300,7 @@ int Main(int argc, char** argv) {
       ->check(CLI::Range(1U, storage::NumberOf(storage::kNewestLevel)));
   app.add_option("--judge", arguments.judge,
                  "Scores an automatic decision, and prints the misses of each row")
-      ->check(CLI::IsMember({"listing", "rollout", "room"}));
+      ->check(CLI::IsMember({"listing", "protection", "rollout", "room"}));
   app.add_option("--row", arguments.row, "Only the judge's rows that contain this text")->needs("--judge");
   app.add_flag("--digests", arguments.digests,
                "Print a digest of what callers saw in each seed of the listing")
@@ -334,9 +334,10 @@ int Main(int argc, char** argv) {
   });
   arguments.run.taken_bytes = TakenBytes;
   if (!arguments.judge.empty()) {
-    const auto rows = arguments.judge == "room"      ? RoomRows
-                      : arguments.judge == "listing" ? ListingRows
-                                                     : RolloutRows;
+    const auto rows = arguments.judge == "room"         ? RoomRows
+                      : arguments.judge == "listing"    ? ListingRows
+                      : arguments.judge == "protection" ? ProtectionRows
+                                                        : RolloutRows;
     std::vector<JudgeRow> chosen;
     for (const JudgeRow& row : rows()) {
       if (row.demand.find(arguments.row) != std::string::npos) chosen.push_back(row);

@@ -1,5 +1,6 @@
 // `cairn apply`.
 #include <algorithm>
+#include <cstdlib>
 #include <memory>
 #include <string>
 
@@ -22,7 +23,7 @@ struct ApplyArguments {
   RunOptions run;
   std::string wait_timeout;
   std::vector<std::string> only;
-  bool no_rollout = false;
+  bool yes = false;
   bool overwrite = false;
   bool check = false;
 };
@@ -44,12 +45,13 @@ class ApplyRun {
         folder_(folder),
         options_(arguments.run),
         is_check_(arguments.check),
+        is_confirmed_(arguments.yes),
         only_(arguments.only),
         plan_(MakePlan(folder, cluster,
                        {.overwrite = arguments.overwrite,
                         .retry = options_.retry,
                         .records = !is_check_,
-                        .no_rollout = arguments.no_rollout,
+                        .no_rollout = options_.no_rollout,
                         .only = only_})) {
     options_.folder = folder.name;
     if (!arguments.wait_timeout.empty())
@@ -73,6 +75,7 @@ class ApplyRun {
     if (is_check_) return Finish("the cluster differs from the folder: " + counts, kExitNo);
     if (const Step* refused = Find(Step::Outcome::kRefused)) return Refuse(*refused);
     if (options_.dry_run) return Finish("dry run: " + counts, kExitOk);
+    if (const absl::Status confirmed = ConfirmDeletions(); !confirmed.ok()) return Fail(confirmed, "");
     const absl::Status status = RunPlan(session_, options_, &plan_);
     ListRest();
     if (!status.ok() && Find(Step::Outcome::kFailed) == nullptr)
@@ -101,6 +104,22 @@ class ApplyRun {
   }
 
  private:
+  // A script gets only a warning. Some build servers give their jobs a terminal, but they set CI.
+  absl::Status ConfirmDeletions() {
+    const char* const ci = std::getenv("CI");
+    const bool asks =
+        session_.interactive() && !session_.json() && !is_confirmed_ && (ci == nullptr || *ci == '\0');
+    std::string question;
+    for (const Step& step : plan_.steps) {
+      if (step.action != Step::Action::kDelete || step.state->followers.empty()) continue;
+      const std::string text =
+          absl::StrCat("deleting ", step.name, " takes the configuration from ", step.state->followers);
+      asks ? absl::StrAppend(&question, text, "\n") : session_.Note("warning: " + text);
+    }
+    return question.empty() ? absl::OkStatus()
+                            : session_.Confirm(question + "No rollback can undo a deletion.", /*yes=*/false);
+  }
+
   static std::string AdviceOnAbort(const Step& step) {
     if (step.problem == kReplacedReason) return "see the pipeline of that commit";
     if (step.problem == kRotatedReason)
@@ -200,6 +219,7 @@ class ApplyRun {
   const Folder& folder_;
   RunOptions options_;
   const bool is_check_;
+  const bool is_confirmed_;
   const std::vector<std::string> only_;
   Plan plan_;
 };
@@ -252,7 +272,7 @@ void AddApplyCommand(CLI::App& app, Action* action) {
       ->needs(wait);
   command->add_option("--only", arguments->only, "Change only this namespace; may be given more than once")
       ->allow_extra_args(false);
-  command->add_flag("--no-rollout", arguments->no_rollout,
+  command->add_flag("--no-rollout", arguments->run.no_rollout,
                     "Give the changes to all clients at once, without a guard, as for a revert in an outage");
   command->add_flag("--check", arguments->check, "Only compare the cluster with the folder")
       ->excludes(dry_run)
@@ -260,6 +280,8 @@ void AddApplyCommand(CLI::App& app, Action* action) {
   command->add_flag("--overwrite", arguments->overwrite,
                     "Also replace changes and rollbacks that were made by hand");
   command->add_flag("--retry", arguments->run.retry, "Also publish content whose rollout was aborted");
+  AddEmergency(*command, &arguments->run.emergency);
+  command->add_flag("-y,--yes", arguments->yes, "Do not ask before a namespace with clients is deleted");
   Runs(command, action, arguments, Apply);
 }
 

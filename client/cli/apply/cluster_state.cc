@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cli/config/followers.h"
 #include "client/cli/security/auth_client.h"
 
 namespace cairn::client::apply {
@@ -29,7 +30,7 @@ class NamespaceReader {
     if (status.ok()) status = ReadRollout();
     if (status.ok() && !is_known()) status = ReadSeen();
     if (status.ok() && !agrees && !declared_.absent && !is_known()) status = FindChange();
-    if (status.ok() && !agrees) status = declared_.absent ? ReadChildren() : ReadAborted();
+    if (status.ok() && !agrees) status = declared_.absent ? ReadUsers() : ReadAborted();
     return status;
   }
 
@@ -110,12 +111,15 @@ class NamespaceReader {
     return absl::OkStatus();
   }
 
-  absl::Status ReadChildren() {
+  absl::Status ReadUsers() {
     v1::DescribeConfigRequest request;
     request.set_namespace_(declared_.name);
     const absl::StatusOr<v1::DescribeConfigResponse> answer = config_.Describe(request);
-    if (answer.ok()) state_.children.assign(answer->children().begin(), answer->children().end());
-    return answer.status();
+    if (!answer.ok()) return answer.status();
+    state_.children.assign(answer->children().begin(), answer->children().end());
+    state_.protections.assign(answer->demands().protections().begin(), answer->demands().protections().end());
+    state_.followers = AskForFollowers(config_, declared_.name);
+    return absl::OkStatus();
   }
 
   ConfigClient config_;
@@ -199,6 +203,10 @@ absl::StatusOr<Rights> FetchRights(Client& client) {
   const absl::StatusOr<v1::ListQuotasResponse> quotas = auth.ListQuotas();
   if (!quotas.ok()) return quotas.status();
   for (const v1::Quota& quota : quotas->quotas()) rights.quotas[{quota.kind(), quota.name()}] = quota.bytes();
+  const absl::StatusOr<v1::ListProtectionsResponse> protections = ConfigClient(client).ListProtections({});
+  if (absl::IsUnimplemented(protections.status())) return rights;  // Such a member has none.
+  if (!protections.ok()) return protections.status();
+  for (const v1::ConfigProtection& each : protections->protections()) rights.protections[each.scope()] = each;
   return rights;
 }
 

@@ -123,7 +123,8 @@ int ExportFolder(Session& session, const FolderArguments& arguments) {
                        {"namespaces", releases->size()},
                        {"roles", rights->roles.size()},
                        {"users", rights->users.size()},
-                       {"quotas", rights->quotas.size()}});
+                       {"quotas", rights->quotas.size()},
+                       {"protections", rights->protections.size()}});
     return kExitOk;
   }
   session.out() << "wrote " << file << " with " << releases->size()
@@ -131,6 +132,7 @@ int ExportFolder(Session& session, const FolderArguments& arguments) {
   if (arguments.rights)
     session.out() << "; roles: " << rights->roles.size() << ", users: " << rights->users.size()
                   << ", quotas: " << rights->quotas.size();
+  if (!rights->protections.empty()) session.out() << ", protections: " << rights->protections.size();
   session.out() << '\n';
   return kExitOk;
 }
@@ -152,7 +154,7 @@ void AddExportCommand(CLI::App& app, Action* action) {
   command->add_option("--scope", arguments->scope, "A tenant, an environment or a namespace. May be repeated")
       ->allow_extra_args(false);
   command->add_flag("--rights", arguments->rights,
-                    "Roles, users and quotas; configurations then only with --scope");
+                    "Roles, users, quotas and protections; configurations then only with --scope");
   command->add_option("--name", arguments->name,
                       "The folder's name in the history; its directory's name when left out");
   Runs(command, action, arguments, ExportFolder);

@@ -43,6 +43,7 @@ struct DeclaredRights {
   Rights present;
   Rights absent;  // Only the names count.
   std::map<std::string, std::string> user_places;
+  std::map<std::string, std::string> protection_places;
 };
 
 struct Folder {

@@ -294,7 +294,8 @@ void ReadHead(YamlSection& section, Folder* folder) {
   if (version != absl::StrCat(kFolderVersion))
     section.Fail("version", absl::StrCat("this program reads version ", kFolderVersion,
                                          ": correct it, or upgrade cairn"));
-  for (const char* key : {"name", "scope", "configs", "roles", "users", "quotas"}) section.Has(key);
+  for (const char* key : {"name", "scope", "configs", "roles", "users", "quotas", "protections"})
+    section.Has(key);
   section.RefuseOthers();
   folder->name = section.RequiredText("name");
   if (!IsFolderName(folder->name)) section.Fail("name", "write up to 64 letters, digits or ._-");
@@ -356,7 +357,7 @@ absl::StatusOr<Folder> ReadDeclarations(const std::string& path, Counter& counte
   }
   folder.rights = ReadRights(file, file_name, *root);
   if (configs.empty() && folder.rights.empty())
-    file.Fail(formats::Position(), "it declares nothing: add configs, roles, users or quotas");
+    file.Fail(formats::Position(), "it declares nothing: add configs, roles, users, quotas or protections");
   if (!file.status().ok()) return file.status();
   absl::StatusOr<std::vector<DeclaredConfig>> sorted = ParentsFirst(std::move(configs)).Sort();
   if (!sorted.ok()) return sorted.status();

@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "client/cli/apply/folder.h"
 #include "client/cli/apply/folder_files.h"
 #include "client/cli/config/config_text.h"
@@ -141,8 +142,17 @@ Node UserEntry(const User& user) {
   return entry;
 }
 
+Node ProtectionEntry(const v1::ConfigProtection& protection) {
+  Node entry = Map();
+  if (protection.review()) Put("review", True(), &entry);
+  if (protection.min_bake_s() > 0)
+    Put("min-bake", Text(absl::FormatDuration(absl::Seconds(protection.min_bake_s()))), &entry);
+  PutUnlessEmpty("pipeline", ListOf(protection.pipeline_users(), Text), &entry);
+  return entry;
+}
+
 void PutRights(const Rights& rights, Node* root) {
-  Node roles = Map(), users = Map(), quotas = Map();
+  Node roles = Map(), users = Map(), quotas = Map(), protections = Map();
   for (const auto& [name, role] : rights.roles) {
     Node list = ListOf(role.keys(), [](const v1::KeyPermission& keys) { return Text(RightText(keys)); });
     for (const v1::Grant& grant : role.grants()) list.children.push_back(Text(RightText(grant)));
@@ -150,9 +160,11 @@ void PutRights(const Rights& rights, Node* root) {
   }
   for (const auto& [name, user] : rights.users) Put(name, UserEntry(user), &users);
   for (const auto& [name, bytes] : rights.quotas) Put(QuotaText(name), Size(bytes), &quotas);
+  for (const auto& [scope, each] : rights.protections) Put(scope, ProtectionEntry(each), &protections);
   PutUnlessEmpty("roles", std::move(roles), root);
   PutUnlessEmpty("users", std::move(users), root);
   PutUnlessEmpty("quotas", std::move(quotas), root);
+  PutUnlessEmpty("protections", std::move(protections), root);
 }
 
 }  // namespace

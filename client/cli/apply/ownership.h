@@ -46,9 +46,12 @@ struct NamespaceState {
   bool made_way_for_secret = false;     // A release that changed only secrets has aborted `rollout`.
   std::optional<Content> seen;          // what was current at the release `seen`
   std::vector<AbortedRelease> aborted;  // those of RecentAborts(), if the content differs
-  // These two are read only for a refusal and for a deletion.
-  v1::ConfigRelease changed_in;  // the release since which the content is as it is
+  // Only for a refusal: the release since which the content is as it is.
+  v1::ConfigRelease changed_in;
+  // These three are read only for a deletion.
   std::vector<std::string> children;
+  std::vector<std::string> protections;  // the scopes of those that cover it
+  std::string followers;                 // as AskForFollowers() words them
 };
 
 // True if replacing the current content loses no change by hand.

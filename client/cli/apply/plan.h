@@ -43,7 +43,7 @@ struct Step {
   }
 
   Action action = Action::kPublish;
-  const char* kind = "config";  // or "role", "user", "quota"
+  const char* kind = "config";  // or "role", "user", "quota", "protection"
   std::string name;
   Outcome outcome = Outcome::kPlanned;
   std::string problem;  // why it is refused, aborted, held or skipped, or has failed
@@ -64,7 +64,8 @@ struct Step {
 
   // For rights.
   std::string change;  // such as "grant service write --name web"
-  std::function<absl::Status(AuthClient&)> call;
+  std::function<absl::Status(Client&)> call;
+  bool lifts_protection = false;  // It removes or relaxes one, before the configurations change.
 };
 
 // Says how a revert can pass by its rollout.
@@ -77,7 +78,7 @@ struct Plan {
   std::vector<std::string> undeclared;  // namespaces in the scope that the folder does not name
   std::vector<std::string> notes;
   v1::WhoAmIResponse caller;
-  size_t unchanged = 0;  // declared namespaces, roles, users and quotas without a step
+  size_t unchanged = 0;  // declared namespaces, roles, users, quotas and protections without a step
 };
 
 struct PlanOptions {
@@ -91,10 +92,10 @@ struct PlanOptions {
 // The steps have this order:
 //
 //   1. Aborts, because a bad release must not go on while other steps wait.
-//   2. Rights and quotas that allow more.
+//   2. Rights, quotas and protections that allow more.
 //   3. Publications, parents first.
 //   4. Deletions, children first.
-//   5. Rights and quotas that allow less.
+//   5. Rights, quotas and protections that allow less.
 Plan MakePlan(const Folder& folder, const ClusterState& cluster, const PlanOptions& options);
 
 // Adds the steps 2 and 5 around those that the plan has.

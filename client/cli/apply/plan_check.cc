@@ -84,6 +84,7 @@ class PlanChecker {
     size_t done = 0;
     for (Step& step : plan_.steps) {
       if (!options_.dry_run) CheckRight(&step);
+      if (step.action == Step::Action::kDelete) CheckDeletion(&step);
       if (!publishes(step)) continue;
       counter.Show(done++, total);
       if (step.diff.from() == 0 || step.diff.parents_changed() ||
@@ -122,6 +123,23 @@ class PlanChecker {
     need(Step::Action::kDelete, v1::Grant::ACTION_APPROVE, "approve");
   }
 
+  // The check runs before the plan lifts a protection. Members judge such a step when it is taken.
+  void RefuseByProtection(const std::string& why, Step* step) {
+    if (std::ranges::none_of(plan_.steps, &Step::lifts_protection))
+      return step->Refuse(step->declared->place, why);
+    plan_.notes.push_back(
+        absl::StrCat(step->name, " can change only if the plan lifts its protection far enough"));
+  }
+
+  void CheckDeletion(Step* step) {
+    const NamespaceState& state = *step->state;
+    if (state.protections.empty() || state.current.details.number() == 0 || options_.emergency.has_value())
+      return;
+    RefuseByProtection(absl::StrCat(step->name, " is protected by ", state.protections.front(),
+                                    ". To delete it, add --emergency REASON"),
+                       step);
+  }
+
   // Members accept a pin on an aborted release. The dry run also lacks the pins on changing parents.
   absl::Status CheckNewPins(Step* step) {
     ConfigClient config(session_.client());
@@ -155,7 +173,7 @@ class PlanChecker {
       parents.erase(std::remove_if(parents.begin(), parents.end(), is_changing), parents.end());
     }
     const absl::StatusOr<v1::PublishResponse> answer =
-        PublishStep(session_, *step, options_, edit, /*dry_run=*/true);
+        PublishStep(session_, step, options_, edit, /*dry_run=*/true);
     const std::string message(answer.status().message());
     // A caller without a login does not learn its rights, and is told that it lacks a login.
     const bool is_stranger =
@@ -165,6 +183,14 @@ class PlanChecker {
     if (options_.dry_run && (is_stranger || (only_reads && absl::IsPermissionDenied(answer.status())))) {
       ++skipped_;
       return CheckItems(edit, step);
+    }
+    if (RefusedPart(answer.status()) == kProtectionPart) {
+      RefuseByProtection(
+          MessageText(message.substr(0, message.find(kBeforeNextStep))) +
+              ". A folder passes a review as a pipeline's user, and a bake with its rollout. Without "
+              "these, it can only undo the last change. In an emergency, add --emergency REASON",
+          step);
+      return absl::OkStatus();
     }
     if (IsAboutFiles(answer.status()) || absl::IsPermissionDenied(answer.status())) {
       // A guard that finds no instance refuses the start, although the service may need just this release.

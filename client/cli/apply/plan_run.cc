@@ -10,6 +10,7 @@
 #include "client/cli/config/rollout_text.h"
 #include "client/cli/config/rollout_watch.h"
 #include "client/terminal/text.h"
+#include "common/refused_part.h"
 
 namespace cairn::client::apply {
 namespace {
@@ -23,7 +24,8 @@ PublicationArguments PublicationOf(const Step& step, const RunOptions& options) 
           .author = options.author,
           .comment = CommentWithMark(options.message, {options.folder, HashOf(step.declared->content),
                                                        ReplacedRelease(*step.state)}),
-          .base = step.state->current.details.number()};
+          .base = step.state->current.details.number(),
+          .emergency = options.emergency};
 }
 
 class PlanRunner {
@@ -82,8 +84,7 @@ class PlanRunner {
       case Step::Action::kChangeRights:
         break;
     }
-    AuthClient auth(session_.client());
-    return step->call(auth);
+    return step->call(session_.client());
   }
 
   absl::Status Complete(const Step& step) {
@@ -93,6 +94,7 @@ class PlanRunner {
     request.set_author(options_.author);
     request.set_complete(true);
     request.set_force(true);
+    if (options_.emergency.has_value()) request.set_emergency(*options_.emergency);
     return config_.PromoteRollout(request).status();
   }
 
@@ -107,8 +109,8 @@ class PlanRunner {
   }
 
   absl::Status Publish(Step* step) {
-    const absl::StatusOr<v1::PublishResponse> answer = PublishStep(
-        session_, *step, options_, EditOf(step->diff, step->declared->content), /*dry_run=*/false);
+    const absl::StatusOr<v1::PublishResponse> answer =
+        PublishStep(session_, step, options_, EditOf(step->diff, step->declared->content), /*dry_run=*/false);
     // A rollout leaves the base as it is, so members report this conflict differently.
     if (absl::IsFailedPrecondition(answer.status()) && IsRollingOut(step->name))
       return absl::AbortedError(answer.status().message());
@@ -203,6 +205,7 @@ class PlanRunner {
     request.set_namespace_(step.name);
     request.set_base(step.state->current.details.number());
     request.set_author(options_.author);
+    if (options_.emergency.has_value()) request.set_emergency(*options_.emergency);
     return config_.Delete(request).status();
   }
 
@@ -217,16 +220,23 @@ class PlanRunner {
 
 }  // namespace
 
-absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, const Step& step, const RunOptions& options,
+absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, Step* step, const RunOptions& options,
                                                 const v1::ConfigEdit& edit, bool dry_run) {
-  PublicationArguments publication = PublicationOf(step, options);
+  PublicationArguments publication = PublicationOf(*step, options);
   publication.dry_run = dry_run;
-  publication.abort_rollout = dry_run && step.state->target.has_value();
-  v1::RolloutPlan repair = step.repairs ? *step.rollout : v1::RolloutPlan();
+  publication.abort_rollout = dry_run && step->state->target.has_value();
+  v1::RolloutPlan repair = step->repairs ? *step->rollout : v1::RolloutPlan();
   repair.set_repair(true);
-  return PublishEdit(
+  absl::StatusOr<v1::PublishResponse> answer = PublishEdit(
       session, publication, edit,
-      {step.repairs ? &repair : step.rollout, options.dry_run ? kCheckingDraft : kWritingDraft});
+      {step->repairs ? &repair : step->rollout, options.dry_run ? kCheckingDraft : kWritingDraft});
+  const std::optional<v1::RolloutPlan>& declared = step->declared->rollout;
+  if (RefusedPart(answer.status()) != kProtectionPart || !declared.has_value() || options.no_rollout ||
+      (step->rollout != nullptr && !step->repairs))
+    return answer;
+  step->rollout = &*declared;
+  step->repairs = false;
+  return PublishStep(session, step, options, edit, dry_run);
 }
 
 absl::Status RunPlan(Session& session, const RunOptions& options, Plan* plan) {

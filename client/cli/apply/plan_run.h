@@ -2,6 +2,7 @@
 #ifndef CAIRN_CLIENT_CLI_APPLY_PLAN_RUN_H_
 #define CAIRN_CLIENT_CLI_APPLY_PLAN_RUN_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -19,10 +20,13 @@ struct RunOptions {
   bool wait = false;
   absl::Time deadline = absl::InfiniteFuture();  // of all waiting
   bool retry = false;                            // as in PlanOptions
+  bool no_rollout = false;                       // the same
+  std::optional<std::string> emergency;
 };
 
-// Publishes `edit` for the step, or only tries that.
-absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, const Step& step, const RunOptions& options,
+// Publishes `edit` for the step, or only tries that. If a protection refuses a shortcut, such as a repair,
+// the step gets its declared rollout.
+absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, Step* step, const RunOptions& options,
                                                 const v1::ConfigEdit& edit, bool dry_run);
 
 // Tries each publication as a dry run, and refuses the steps that fail. Only for `options.dry_run`, a caller

@@ -72,6 +72,10 @@ void PrintSteps(Session& session, const Plan& plan) {
   for (const Step& step : plan.steps) {
     session.out() << "== " << StepTitle(step) << '\n';
     if (step.action == Step::Action::kPublish) PrintChanges(session, step);
+    if (step.action == Step::Action::kDelete && !step.state->followers.empty())
+      session.out() << "in use by " << step.state->followers << '\n';
+    if (step.action == Step::Action::kDelete && !step.state->children.empty())
+      session.out() << "children  " << absl::StrJoin(step.state->children, ", ") << '\n';
     if (step.outcome == Step::Outcome::kRefused) session.out() << "refused: " << step.problem << '\n';
   }
   for (const std::string& name : plan.undeclared)
@@ -107,6 +111,10 @@ Json PlanToJson(const Plan& plan) {
                  {"text", StepTitle(step)},
                  {"outcome", kOutcomeNames.at(static_cast<size_t>(step.outcome))}};
     if (step.action == Step::Action::kPublish) json["diff"] = ToJson(step.diff);
+    if (step.action == Step::Action::kDelete && !step.state->followers.empty())
+      json["in_use_by"] = step.state->followers;
+    if (step.action == Step::Action::kDelete && !step.state->children.empty())
+      json["children"] = step.state->children;
     if (step.release != 0) json["release"] = step.release;
     if (!step.problem.empty()) json["problem"] = step.problem;
     steps.push_back(std::move(json));

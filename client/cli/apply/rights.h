@@ -1,4 +1,4 @@
-// Roles, users and quotas, and the words in which a folder writes them.
+// Roles, users, quotas and protections, and the words in which a folder writes them.
 //
 // Thread safety: values and pure functions.
 #ifndef CAIRN_CLIENT_CLI_APPLY_RIGHTS_H_
@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/cairn/v1/access.pb.h"
+#include "proto/cairn/v1/config.pb.h"
 
 namespace cairn::client::apply {
 
@@ -24,13 +25,14 @@ struct User {
 using QuotaName = std::pair<v1::Quota::Kind, std::string>;
 
 struct Rights {
-  bool empty() const { return roles.empty() && users.empty() && quotas.empty(); }
+  bool empty() const { return roles.empty() && users.empty() && quotas.empty() && protections.empty(); }
 
   // Without the grant `everything`. Only `cairn auth` changes that, so no merge undoes `auth close`.
   std::map<std::string, v1::AccessRole> roles;
   std::map<std::string, User> users;
-  std::map<QuotaName, uint64_t> quotas;  // in bytes
-  bool is_open = false;                  // Role anonymous has the grant `everything`.
+  std::map<QuotaName, uint64_t> quotas;                     // in bytes
+  std::map<std::string, v1::ConfigProtection> protections;  // by scope; their users are sorted
+  bool is_open = false;                                     // Role anonymous has the grant `everything`.
 };
 
 struct LimitField {

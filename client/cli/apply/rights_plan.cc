@@ -1,4 +1,4 @@
-// Plans the steps for roles, users and quotas.
+// Plans the steps for roles, users, quotas and protections.
 #include <algorithm>
 #include <iterator>
 #include <string_view>
@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/apply/plan.h"
+#include "client/cli/config/protection_text.h"
 #include "client/cli/security/grant_text.h"
 
 namespace cairn::client::apply {
@@ -44,6 +45,12 @@ bool AllowsNoLess(const v1::Limits& before, const v1::Limits& after) {
   return after.report_only() || (!before.report_only() && std::ranges::all_of(kLimitFields, is_no_lower));
 }
 
+bool DemandsNoMore(const v1::ConfigProtection& before, const v1::ConfigProtection& after) {
+  const bool keeps_pipelines = std::ranges::includes(after.pipeline_users(), before.pipeline_users());
+  return after.min_bake_s() <= before.min_bake_s() &&
+         (!after.review() || (before.review() && keeps_pipelines));
+}
+
 v1::Quota QuotaNamed(const QuotaName& name, uint64_t bytes) {
   v1::Quota quota;
   quota.set_kind(name.first);
@@ -55,7 +62,10 @@ v1::Quota QuotaNamed(const QuotaName& name, uint64_t bytes) {
 class RightsPlanner {
  public:
   RightsPlanner(const DeclaredRights& declared, const ClusterState& cluster)
-      : declared_(declared), stored_(cluster.rights), caller_(cluster.caller.user()) {}
+      : declared_(declared),
+        stored_(cluster.rights),
+        caller_(cluster.caller.user()),
+        has_logins_(cluster.caller.enabled()) {}
 
   void AddTo(Plan* plan) {
     const auto each = [&](const auto& entries, auto plan_one) {
@@ -68,6 +78,8 @@ class RightsPlanner {
     each(declared_.present.roles, &RightsPlanner::PlanRole);
     each(declared_.present.users, &RightsPlanner::PlanUser);
     each(declared_.present.quotas, &RightsPlanner::PlanQuota);
+    each(declared_.present.protections, &RightsPlanner::PlanProtection);
+    each(declared_.absent.protections, &RightsPlanner::DeleteProtection);
     each(declared_.absent.users, &RightsPlanner::DeleteUser);
     each(declared_.absent.roles, &RightsPlanner::DeleteRole);
     each(declared_.absent.quotas, &RightsPlanner::DeleteQuota);
@@ -86,7 +98,10 @@ class RightsPlanner {
     const bool is_for_all =
         std::string_view(kind) == "role" && name == kAnonymousName && change.starts_with("grant ");
     step.change = std::move(change) + (is_for_all ? ", to EVERY caller, also without a login" : "");
-    step.call = std::move(call);
+    step.call = [call = std::move(call)](Client& client) {
+      AuthClient auth(client);
+      return call(auth);
+    };
     return step;
   }
 
@@ -168,6 +183,42 @@ class RightsPlanner {
         [quota = QuotaNamed(name, bytes)](AuthClient& auth) { return auth.SetQuota(quota); });
   }
 
+  void PlanProtection(const std::string& scope, const v1::ConfigProtection& wanted) {
+    const auto had = stored_.protections.find(scope);
+    const bool is_new = had == stored_.protections.end();
+    const std::string& place = declared_.protection_places.at(scope);
+    if (!is_new && had->second.SerializeAsString() == wanted.SerializeAsString()) return;
+    const bool lifts = !is_new && DemandsNoMore(had->second, wanted);
+    Step& step =
+        Add(lifts ? first_ : last_, "protection", scope,
+            absl::StrCat(is_new ? "none" : ProtectionText(had->second), " → ", ProtectionText(wanted)), {});
+    step.lifts_protection = lifts;
+    step.call = [wanted](Client& client) {
+      v1::ProtectRequest request;
+      *request.mutable_protection() = wanted;
+      return ConfigClient(client).Protect(request).status();
+    };
+    if (wanted.review() && (!has_logins_ || stored_.is_open))
+      step.Refuse(place, "a review needs logins: run cairn auth setup and cairn auth close first");
+    for (const std::string& user : wanted.pipeline_users()) {
+      if (declared_.absent.users.contains(user) ||
+          (!stored_.users.contains(user) && !declared_.present.users.contains(user)))
+        step.Refuse(place, "there is no user " + Quoted(user) + ". Declare it under users");
+    }
+  }
+
+  void DeleteProtection(const std::string& scope, const v1::ConfigProtection&) {
+    const auto had = stored_.protections.find(scope);
+    if (had == stored_.protections.end()) return;
+    Step& step = Add(first_, "protection", scope, ProtectionText(had->second) + " → none", {});
+    step.lifts_protection = true;
+    step.call = [scope](Client& client) {
+      v1::UnprotectRequest request;
+      request.set_scope(scope);
+      return ConfigClient(client).Unprotect(request).status();
+    };
+  }
+
   void DeleteUser(const std::string& name, const User&) {
     if (!stored_.users.contains(name)) return;
     RefuseIfCaller(&Add(last_, "user", name, "delete, with its tokens and bindings",
@@ -198,6 +249,7 @@ class RightsPlanner {
   const DeclaredRights& declared_;
   const Rights& stored_;
   const std::string& caller_;
+  const bool has_logins_;
   std::vector<Step> first_, last_;
 };
 

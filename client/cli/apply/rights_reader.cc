@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
@@ -98,6 +99,35 @@ void ReadQuota(YamlFile& file, const Node& entry, DeclaredRights* rights) {
   if (bytes == 0) file.Fail(entry.key_position, what + ": write a size above 0, or {absent: true}");
 }
 
+void ReadProtection(YamlFile& file, const Node& entry, DeclaredRights* rights) {
+  const std::string what = "protection " + Quoted(entry.key);
+  if (!IsScope(entry.key))
+    return file.Fail(entry.key_position, what + ": write TENANT, TENANT/ENVIRONMENT or a whole namespace");
+  if (IsAbsent(file, entry)) {
+    rights->absent.protections[entry.key];
+    return;
+  }
+  YamlSection section(file, entry, what);
+  v1::ConfigProtection& protection = rights->present.protections[entry.key];
+  protection.set_scope(entry.key);
+  protection.set_review(ReadFlag(section, "review"));
+  if (section.Has("min-bake")) {
+    const absl::Duration bake = PeriodOrZero(section.Text("min-bake"));
+    if (bake < absl::Seconds(1) || bake > absl::Hours(7 * 24))
+      return section.Fail("min-bake", "write 1s to 7d, as in 5m");
+    protection.set_min_bake_s(
+        static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(bake, absl::Seconds(1)))));
+  }
+  const std::vector<std::string> listed = section.Texts("pipeline");
+  const std::set<std::string> users(listed.begin(), listed.end());
+  protection.mutable_pipeline_users()->Assign(users.begin(), users.end());
+  section.RefuseOthers();
+  if (!protection.review() && protection.min_bake_s() == 0)
+    file.Fail(entry.key_position, what + ": write review: true, min-bake: TIME, or {absent: true}");
+  if (!protection.review() && !users.empty()) section.Fail("pipeline", "it needs review: true");
+  if (users.size() > 16) section.Fail("pipeline", "name at most 16 users");
+}
+
 }  // namespace
 
 const std::vector<Node>& EntriesOf(YamlFile& file, const Node& node, const std::string& key) {
@@ -131,6 +161,10 @@ DeclaredRights ReadRights(YamlFile& file, const std::string& file_name, const No
     rights.user_places[entry.key] = absl::StrCat(file_name, ":", entry.key_position.line);
   }
   for (const Node& entry : EntriesOf(file, root, "quotas")) ReadQuota(file, entry, &rights);
+  for (const Node& entry : EntriesOf(file, root, "protections")) {
+    ReadProtection(file, entry, &rights);
+    rights.protection_places[entry.key] = absl::StrCat(file_name, ":", entry.key_position.line);
+  }
   return rights;
 }
 

@@ -1,4 +1,4 @@
-// Reads the sections `roles`, `users` and `quotas` of cairn.yaml.
+// Reads the sections `roles`, `users`, `quotas` and `protections` of cairn.yaml.
 #ifndef CAIRN_CLIENT_CLI_APPLY_RIGHTS_READER_H_
 #define CAIRN_CLIENT_CLI_APPLY_RIGHTS_READER_H_
 
@@ -11,7 +11,7 @@
 
 namespace cairn::client::apply {
 
-// `file_name` is for the places of users. Faults go to `file`.
+// `file_name` is for the places of users and protections. Faults go to `file`.
 DeclaredRights ReadRights(agent::YamlFile& file, const std::string& file_name, const formats::Node& root);
 
 // Returns the entries of the map `key` within `node`. A value that is neither a map nor null is a fault.

@@ -14,6 +14,7 @@
 #include "client/config_client.h"
 #include "client/terminal/text.h"
 #include "common/message_text.h"
+#include "common/utf8.h"
 
 namespace cairn::client {
 namespace {
@@ -38,6 +39,19 @@ void AddAuthor(CLI::App& command, std::string* author) {
 }
 
 void AddYes(CLI::App& command, bool* yes) { command.add_flag("-y,--yes", *yes, "Do not ask"); }
+
+void AddEmergency(CLI::App& command, std::optional<std::string>* reason) {
+  command
+      .add_option_function<std::string>(
+          "--emergency", [reason](const std::string& text) { *reason = text; },
+          "Override a protection for this reason; needs the right config approve, and raises an alert")
+      ->type_name("REASON")
+      ->check([](const std::string& text) {
+        return text.starts_with("-") || !IsUtf8(text)
+                   ? "it needs a reason in UTF-8, such as 'the shop is down'"
+                   : "";
+      });
+}
 
 void AddReveal(CLI::App& command, bool* reveal) {
   command.add_flag("--reveal", *reveal, "Show the values of secrets; needs the right config reveal");
@@ -80,6 +94,7 @@ void AddPublication(CLI::App& command, PublicationArguments* arguments) {
                    "End the rollout that is under way at the same moment");
   command.add_flag("--dry-run", arguments->dry_run,
                    "Check everything and show what would change; change nothing");
+  AddEmergency(command, &arguments->emergency);
   AddYes(command, &arguments->yes);
 }
 
@@ -87,7 +102,8 @@ void AddEdit(CLI::App& command, EditArguments* arguments) {
   AddPublication(command, &arguments->publication);
   CLI::Option* draft =
       command.add_option("--draft", arguments->draft, "Put it into this draft instead of publishing it");
-  for (const char* option : {"--comment", "--base", "--force", "--abort-rollout", "--dry-run"}) {
+  for (const char* option :
+       {"--comment", "--base", "--force", "--abort-rollout", "--dry-run", "--emergency"}) {
     draft->excludes(command.get_option(option));
   }
 }
@@ -138,7 +154,11 @@ int PrintPublished(Session& session, const v1::PublishResponse& response, bool d
                   << response.rollout().plan().steps_size() << " (rollout " << response.rollout().id()
                   << ")\n";
   } else {
-    session.out() << "published release " << release.number() << " of " << name << '\n';
+    session.out() << "published release " << release.number() << " of " << name
+                  << (release.has_emergency() ? ", as an emergency"
+                      : release.undo()        ? ", as an undo"
+                                              : "")
+                  << '\n';
   }
   return kExitOk;
 }
@@ -205,6 +225,7 @@ void AddConfigCommands(CLI::App& app, Action* action) {
   AddConfigFiles(*config, action);
   AddConfigCopy(*config, action);
   AddConfigReencrypt(*config, action);
+  AddConfigProtections(*config, action);
 }
 
 }  // namespace cairn::client

@@ -21,6 +21,7 @@ void AddConfigNamespace(CLI::App& command, std::string* name_space);
 // --author, by default CAIRN_AUTHOR or else the user's login name.
 void AddAuthor(CLI::App& command, std::string* author);
 void AddYes(CLI::App& command, bool* yes);
+void AddEmergency(CLI::App& command, std::optional<std::string>* reason);
 // Without --reveal, a command asks the member to withhold all secrets.
 void AddReveal(CLI::App& command, bool* reveal);
 void AddRevealReasons(CLI::App& command, bool* reveal);
@@ -39,6 +40,7 @@ struct PublicationArguments {
   std::string name_space, author, comment;
   std::optional<uint64_t> base;
   bool force = false, abort_rollout = false, dry_run = false, yes = false;
+  std::optional<std::string> emergency = {};
 };
 // All options but the namespace.
 void AddPublication(CLI::App& command, PublicationArguments* arguments);
@@ -63,6 +65,7 @@ void FillIn(const PublicationArguments& arguments, Request* request) {
   request->set_dry_run(arguments.dry_run);
   request->set_withhold_secrets(true);
   if (arguments.base.has_value()) request->set_base(*arguments.base);
+  if (arguments.emergency.has_value()) request->set_emergency(*arguments.emergency);
 }
 
 // Fails if the members would ignore the mark of a secret, as those of older builds do.
@@ -86,6 +89,8 @@ void AddConfigRollout(CLI::App& config, Action* action);   // rollout
 void AddConfigFiles(CLI::App& config, Action* action);     // import, export
 void AddDraftRebase(CLI::App& draft, Action* action);
 void AddConfigReencrypt(CLI::App& config, Action* action);
+void AddConfigProtections(CLI::App& config, Action* action);  // protect, unprotect, protections
+void AddWaitingDrafts(CLI::App& draft, Action* action);
 
 }  // namespace cairn::client
 

@@ -15,6 +15,7 @@
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/environments.h"
+#include "client/cli/config/protection_text.h"
 #include "client/cli/config/stored_items.h"
 #include "client/cli/positional_list.h"
 #include "client/config_client.h"
@@ -266,6 +267,7 @@ int Describe(Session& session, const NamespaceArguments& arguments) {
     json["retention"] = ToJson(response->retention());
     if (response->has_rollout()) json["rollout"] = ToJson(response->rollout());
     json["children"] = std::vector<std::string>(response->children().begin(), response->children().end());
+    if (response->has_demands()) json["demands"] = ToJson(response->demands());
     session.PrintJson(json);
     return kExitOk;
   }
@@ -287,6 +289,7 @@ int Describe(Session& session, const NamespaceArguments& arguments) {
     out << "kept       releases " << response->oldest() << " to " << response->newest() << " ("
         << RetentionText(response->retention()) << ")\n";
   }
+  if (response->has_demands()) out << "protected  " << DemandsText(response->demands()) << '\n';
   if (!response->children().empty()) {
     out << "children   " << Printable(absl::StrJoin(response->children(), " ")) << '\n';
   }
@@ -340,9 +343,14 @@ int History(Session& session, const HistoryArguments& arguments) {
       absl::StrAppend(&comment, comment.empty() ? "" : " ", "(restored release ", each.restored(), ")");
     }
     if (each.forced()) absl::StrAppend(&comment, comment.empty() ? "" : " ", "(forced)");
+    if (each.undo()) absl::StrAppend(&comment, comment.empty() ? "" : " ", "(undo)");
+    // It comes first, because a long cell is cut.
+    if (each.has_emergency())
+      comment = absl::StrCat("(emergency: ", each.emergency(), ")", comment.empty() ? "" : " ", comment);
     table.Add({absl::StrCat(each.number()), StateName(each.state()), TimeText(each.time_ms()),
-               each.author().empty() ? "-" : Cell(AuthorText(each)), absl::StrCat(each.items()),
-               FormatBytes(static_cast<int64_t>(each.bytes())), comment.empty() ? "-" : Cell(comment)});
+               each.author().empty() ? "-" : Printable(EditorsAndAuthorText(each)),
+               absl::StrCat(each.items()), FormatBytes(static_cast<int64_t>(each.bytes())),
+               comment.empty() ? "-" : Cell(comment)});
   }
   table.Print(session.out());
   if (response->more() && !response->releases().empty()) {

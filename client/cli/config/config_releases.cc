@@ -9,10 +9,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/followers.h"
+#include "client/cli/config/protection_text.h"
 #include "client/cli/config/publish_requests.h"
 #include "client/cli/config/stored_items.h"
 #include "client/config_client.h"
@@ -54,6 +57,21 @@ int ListDrafts(Session& session, const DraftArguments& arguments) {
   return kExitOk;
 }
 
+void PrintWayToRelease(Session& session, const v1::GetDraftResponse& found) {
+  if (!found.has_demands()) return;
+  const v1::ConfigDraft& draft = found.draft();
+  std::ostream& out = session.out();
+  out << "protected " << DemandsText(found.demands()) << '\n';
+  if (!found.has_review_obstacle()) {
+    out << "next: " << ReleaseCommand(draft, found.demands()) << '\n';
+    return;
+  }
+  out << Printable(found.review_obstacle()) << "\nnext: "
+      << (draft.editors().empty() ? "repeat the edits after cairn config draft restart "
+                                  : "ask another person to run cairn config draft show ")
+      << Printable(draft.namespace_()) << ' ' << Printable(draft.draft()) << '\n';
+}
+
 int ShowDraft(Session& session, const DraftArguments& arguments) {
   ConfigClient config(session.client());
   v1::GetDraftRequest request;
@@ -71,6 +89,8 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
                  {"clear", edit.clear()},
                  {"set", ConfigListToJson(edit.set())},
                  {"remove", std::vector<std::string>(edit.remove().begin(), edit.remove().end())}};
+    if (response->has_demands()) json["demands"] = ToJson(response->demands());
+    if (response->has_review_obstacle()) json["review_obstacle"] = response->review_obstacle();
     if (arguments.items) json["items"] = ConfigListToJson(response->items());
     session.PrintJson(json);
     return kExitOk;
@@ -79,6 +99,8 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
                 << ", on top of release " << draft.base() << ", edited " << TimeText(draft.time_ms())
                 << " UTC by " << (draft.author().empty() ? "-" : Printable(draft.author())) << ", revision "
                 << draft.revision() << '\n';
+  if (draft.editors_size() > 1 || (response->has_demands() && !draft.editors().empty()))
+    session.out() << "editors: " << Printable(absl::StrJoin(draft.editors(), ", ")) << '\n';
   if (arguments.items) {
     PrintItems(session.out(), {response->items().begin(), response->items().end()});
     return kExitOk;
@@ -91,6 +113,18 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
   if (!compared.ok()) return session.FailOrNo(compared.status());
   PrintDiff(session.out(), compared->diff(), session.colours());
   WarnOfOverriddenSecrets(session, arguments.name_space, compared->diff());
+  // The difference only says that these have changed, and a reviewer must see them.
+  if (response->has_demands() && compared->diff().parents_changed()) {
+    session.out() << "new parents:" << (response->edit().parents().parents().empty() ? " none" : "");
+    for (const v1::ConfigParent& parent : response->edit().parents().parents())
+      session.out() << ' ' << Printable(ParentText(parent));
+    session.out() << '\n';
+  }
+  if (response->has_demands() && compared->diff().schema_changed()) {
+    const std::string& schema = response->edit().schema();
+    session.out() << "new schema: " << (schema.empty() ? "none" : Printable(schema)) << '\n';
+  }
+  PrintWayToRelease(session, *response);
   return kExitOk;
 }
 
@@ -166,6 +200,7 @@ void AddDraft(CLI::App& config, Action* action) {
   AddAuthor(*draft->get_subcommand("restart"), &restarted->author);
   AddYes(*draft->get_subcommand("restart"), &restarted->yes);
   AddDraftRebase(*draft, action);
+  AddWaitingDrafts(*draft, action);
 }
 
 // --- publish, rollback ---
@@ -207,21 +242,23 @@ void AddPublish(CLI::App& config, Action* action) {
 }
 
 struct RollbackArguments {
-  PublicationArguments publication;
+  EditArguments edit;
   uint64_t to = 0;
   SecretChoice secrets;
 };
 
 int Rollback(Session& session, const RollbackArguments& arguments) {
-  if (absl::Status confirmed = ConfirmForce(session, arguments.publication); !confirmed.ok()) {
+  if (!arguments.edit.draft.empty()) return DraftRollback(session, arguments.edit, arguments.to);
+  const PublicationArguments& publication = arguments.edit.publication;
+  if (absl::Status confirmed = ConfirmForce(session, publication); !confirmed.ok()) {
     return session.Fail(confirmed);
   }
   v1::RollbackRequest request;
-  FillIn(arguments.publication, &request);
+  FillIn(publication, &request);
   request.set_to(arguments.to);
-  const auto response = RollBack(session, request, arguments.secrets, arguments.publication.yes);
-  return response.ok() ? PrintPublished(session, *response, arguments.publication.dry_run)
-                       : FailPublication(session, arguments.publication, "", response.status());
+  const auto response = RollBack(session, request, arguments.secrets, publication.yes);
+  return response.ok() ? PrintPublished(session, *response, publication.dry_run)
+                       : FailPublication(session, publication, "", response.status());
 }
 
 void AddRollback(CLI::App& config, Action* action) {
@@ -232,11 +269,13 @@ void AddRollback(CLI::App& config, Action* action) {
       "Examples:\n"
       "  cairn config rollback acme/prod/shop 3 --dry-run\n"
       "  cairn config rollback acme/prod/shop 3 -m 'the new port is not open'\n"
+      "  cairn config rollback acme/prod/shop 3 --draft back   for a review; the secrets stay\n"
       "  cairn config rollback acme/prod/shop 3 --force        though it breaks today's schema");
-  AddConfigNamespace(*command, &arguments->publication.name_space);
+  AddConfigNamespace(*command, &arguments->edit.publication.name_space);
   command->add_option("release", arguments->to, "The release to go back to")->required()->check(IsPositive());
-  AddPublication(*command, &arguments->publication);
+  AddEdit(*command, &arguments->edit);
   AddSecretChoice(*command, &arguments->secrets);
+  command->get_option("--draft")->excludes("--restore-secrets");
   Runs(command, action, arguments, Rollback);
 }
 
@@ -245,6 +284,7 @@ void AddRollback(CLI::App& config, Action* action) {
 struct RetentionArguments {
   std::string name_space, max_age;
   std::optional<uint32_t> releases;
+  std::optional<std::string> emergency;
   bool yes = false;
 };
 
@@ -282,6 +322,7 @@ int Retention(Session& session, const RetentionArguments& arguments) {
     v1::SetRetentionRequest request;
     request.set_namespace_(arguments.name_space);
     *request.mutable_retention() = retention;
+    if (arguments.emergency.has_value()) request.set_emergency(*arguments.emergency);
     const auto response = config.SetRetention(request);
     if (!response.ok()) return session.FailOrNo(response.status());
     retention = response->retention();
@@ -311,6 +352,7 @@ void AddRetention(CLI::App& config, Action* action) {
   AddConfigNamespace(*command, &arguments->name_space);
   command->add_option("--releases", arguments->releases, "Keep this many")->check(CLI::Range(1, 1'000));
   command->add_option("--max-age", arguments->max_age, "Keep none that is older, as in 90d; 0: of any age");
+  AddEmergency(*command, &arguments->emergency);
   AddYes(*command, &arguments->yes);
   Runs(command, action, arguments, Retention);
 }
@@ -320,20 +362,41 @@ void AddRetention(CLI::App& config, Action* action) {
 struct DeleteArguments {
   std::string name_space, author;
   std::optional<uint64_t> base;
+  std::optional<std::string> emergency;
   bool abort_rollout = false, yes = false;
 };
 
+// Returns the clients and the children of the namespace, or "" if it has none.
+std::string WhoNeeds(Session& session, const std::string& name_space) {
+  ConfigClient config(session.client());
+  v1::DescribeConfigRequest request;
+  request.set_namespace_(name_space);
+  const auto described = config.Describe(request);
+  if (!described.ok()) return "";  // The deletion reports the cause.
+  std::string text = AskForFollowers(config, name_space);
+  if (!described->children().empty()) {
+    absl::StrAppend(&text, text.empty() ? "" : " and ", "its children ",
+                    Cell(absl::StrJoin(described->children(), ", ")), ", which must drop it first");
+  }
+  return text;
+}
+
 int Delete(Session& session, const DeleteArguments& arguments) {
+  const std::string users = WhoNeeds(session, arguments.name_space);
   const absl::Status confirmed = session.Confirm(
       absl::StrCat(arguments.name_space,
-                   " ends with all its releases and drafts; clients that watch it get nothing"),
+                   " ends with all its releases and drafts; clients that watch it get nothing",
+                   users.empty() ? "" : ". It is in use by " + users),
       arguments.yes);
   if (!confirmed.ok()) return session.Fail(confirmed);
+  if (arguments.yes && !users.empty())
+    session.Note(absl::StrCat("warning: ", Printable(arguments.name_space), " is in use by ", users));
   v1::DeleteConfigRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_author(arguments.author);
   request.set_abort_rollout(arguments.abort_rollout);
   if (arguments.base.has_value()) request.set_base(*arguments.base);
+  if (arguments.emergency.has_value()) request.set_emergency(*arguments.emergency);
   const auto response = ConfigClient(session.client()).Delete(request);
   const std::string rollout_runs(InfoOf(ClientError::kConfigRolloutRunning).text);
   if (absl::StrContains(response.status().message(), rollout_runs)) {
@@ -367,6 +430,7 @@ void AddDelete(CLI::App& config, Action* action) {
   AddAuthor(*command, &arguments->author);
   command->add_option("--base", arguments->base, "Only if this release is current; 0: only if there is none");
   command->add_flag("--abort-rollout", arguments->abort_rollout, "Also when a rollout is under way");
+  AddEmergency(*command, &arguments->emergency);
   AddYes(*command, &arguments->yes);
   Runs(command, action, arguments, Delete);
 }

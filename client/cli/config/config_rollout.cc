@@ -287,6 +287,7 @@ struct MoveArguments {
   std::string name_space, author, reason;
   int64_t id = 0;
   uint32_t from_step = 0;  // counted from 1; 0: whichever
+  std::optional<std::string> emergency;
   bool complete = false, force = false, resume = false;
 };
 
@@ -296,6 +297,7 @@ int PromoteRollout(Session& session, const MoveArguments& arguments) {
   request.set_id(arguments.id);
   request.set_complete(arguments.complete);
   request.set_force(arguments.force);
+  if (arguments.emergency.has_value()) request.set_emergency(*arguments.emergency);
   request.set_author(arguments.author);
   if (arguments.from_step != 0) {
     request.set_step(arguments.from_step - 1);
@@ -357,6 +359,7 @@ void AddMoves(CLI::App& rollout, Action* action) {
       ->check(IsPositive());
   promote->add_flag("--force", promoted->force,
                     "Although clients have just left, whose loss would break the guard");
+  AddEmergency(*promote, &promoted->emergency);
   Runs(promote, action, promoted, PromoteRollout);
 
   for (const bool resume : {false, true}) {

@@ -154,6 +154,12 @@ std::string AuthorText(const v1::ConfigRelease& release) {
   return absl::StrCat(release.author(), " (", remark, ")");
 }
 
+std::string EditorsAndAuthorText(const v1::ConfigRelease& release) {
+  const auto& editors = release.editors();
+  if (editors.empty() || (editors.size() == 1 && editors[0] == release.author())) return AuthorText(release);
+  return absl::StrCat("written by ", absl::StrJoin(editors, ", "), ", released by ", AuthorText(release));
+}
+
 Json ToJson(const v1::ConfigRelease& release) {
   Json json = {{"namespace", release.namespace_()},
                {"number", release.number()},
@@ -170,13 +176,19 @@ Json ToJson(const v1::ConfigRelease& release) {
   if (!release.schema().empty()) json["schema"] = BytesToJson(release.schema());
   if (release.restored() != 0) json["restored"] = release.restored();
   if (release.forced()) json["forced"] = true;
+  for (const std::string& editor : release.editors()) json["editors"].push_back(BytesToJson(editor));
+  if (release.undo()) json["undo"] = true;
+  if (release.has_emergency()) json["emergency"] = BytesToJson(release.emergency());
   return json;
 }
 
 Json ToJson(const v1::ConfigDraft& draft) {
-  return {{"namespace", draft.namespace_()}, {"draft", draft.draft()},     {"base", draft.base()},
-          {"author", draft.author()},        {"time_ms", draft.time_ms()}, {"revision", draft.revision()},
-          {"edits", draft.edits()},          {"bytes", draft.bytes()}};
+  Json json = {
+      {"namespace", draft.namespace_()}, {"draft", draft.draft()},     {"base", draft.base()},
+      {"author", draft.author()},        {"time_ms", draft.time_ms()}, {"revision", draft.revision()},
+      {"edits", draft.edits()},          {"bytes", draft.bytes()}};
+  for (const std::string& editor : draft.editors()) json["editors"].push_back(BytesToJson(editor));
+  return json;
 }
 
 Json ToJson(const v1::ConfigRetention& retention) {
@@ -253,6 +265,7 @@ Json ToJson(const v1::ConfigClientInfo& client) {
   if (!client.reason().empty()) json["reason"] = BytesToJson(client.reason());
   if (client.needs_restart()) json["needs_restart"] = true;
   if (client.unhealthy()) json["unhealthy"] = true;
+  if (client.orphaned()) json["orphaned"] = true;
   json["selected"] = client.selected();
   json["watching_ms"] = client.watching_ms();
   return json;
@@ -311,12 +324,15 @@ void PrintItems(std::ostream& out, const std::vector<v1::ConfigItem>& items) {
 void PrintRelease(std::ostream& out, const v1::ConfigRelease& release) {
   PrintField(out, "release",
              absl::StrCat(release.number(), " of ", release.namespace_(), ", ", StateName(release.state()),
-                          release.forced() ? ", published although it breaks its schema" : ""));
+                          release.forced() ? ", published although it breaks its schema" : "",
+                          release.undo() ? ", an undo" : ""));
   PrintField(out, "base", release.base() == 0 ? "none" : absl::StrCat(release.base()));
   if (release.restored() != 0) PrintField(out, "restored", absl::StrCat("release ", release.restored()));
   PrintField(out, "published",
              absl::StrCat(TimeText(release.time_ms()), " UTC by ", OrDash(AuthorText(release)), ", revision ",
                           release.revision()));
+  PrintField(out, "editors", Printable(absl::StrJoin(release.editors(), ", ")));
+  PrintField(out, "emergency", Printable(release.emergency()));
   PrintField(out, "comment", Printable(release.comment()));
   PrintField(out, "items",
              absl::StrCat(release.items(), ", ", FormatBytes(static_cast<int64_t>(release.bytes()))));

@@ -38,6 +38,8 @@ Json ToJson(const v1::ConfigHeader& header);
 Json ToJson(const v1::ConfigItem& item);
 // The author, followed by the client's remark in brackets.
 std::string AuthorText(const v1::ConfigRelease& release);
+// "written by ann, released by bob". It is AuthorText() if nobody else is known to have written the release.
+std::string EditorsAndAuthorText(const v1::ConfigRelease& release);
 Json ToJson(const v1::ConfigRelease& release);
 Json ToJson(const v1::ConfigDraft& draft);
 Json ToJson(const v1::ConfigRetention& retention);

@@ -1,12 +1,14 @@
 #include "client/cli/config/publish_requests.h"
 
 #include <istream>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/arguments.h"
+#include "client/cli/config/large_edits.h"
 #include "client/config_client.h"
 #include "client/terminal/text.h"
 
@@ -110,6 +112,46 @@ absl::StatusOr<v1::PublishResponse> RollBack(Session& session, v1::RollbackReque
     return absl::FailedPreconditionError(
         "this member is too old to keep secrets in a rollback: upgrade it, or set them again afterwards");
   return config.Rollback(request);
+}
+
+int DraftRollback(Session& session, const EditArguments& arguments, uint64_t to) {
+  ConfigClient config(session.client());
+  const std::string& name = arguments.publication.name_space;
+  v1::GetDraftRequest existing;
+  existing.set_namespace_(name);
+  existing.set_draft(arguments.draft);
+  existing.set_withhold_secrets(true);
+  if (config.GetDraft(existing).ok()) {
+    return session.Fail(absl::FailedPreconditionError(
+        absl::StrCat("the draft ", arguments.draft, " exists already: choose another name, or discard it")));
+  }
+  v1::GetReleaseRequest read;
+  read.set_namespace_(name);
+  read.set_withhold_secrets(true);
+  const auto current = config.GetRelease(read);
+  read.set_number(to);
+  const auto earlier = current.ok() ? config.GetRelease(read) : current.status();
+  if (!earlier.ok()) return session.FailOrNo(earlier.status());
+
+  std::map<std::string, const v1::ConfigItem*> left;
+  for (const v1::ConfigItem& item : current->items()) left[item.key()] = &item;
+  std::vector<std::string> kept;
+  v1::ConfigEdit edit;
+  for (const v1::ConfigItem& item : earlier->items()) {
+    const auto now = left.extract(item.key());
+    if (now && now.mapped()->release() == item.release()) continue;
+    if (item.secret() || (now && now.mapped()->secret())) {
+      kept.push_back(Quoted(item.key()));
+    } else {
+      *edit.add_set() = item;
+    }
+  }
+  for (const auto& [key, item] : left) item->secret() ? kept.push_back(Quoted(key)) : edit.add_remove(key);
+  *edit.mutable_parents()->mutable_parents() = earlier->release().parents();
+  if (earlier->release().schema() != current->release().schema())
+    edit.set_schema(earlier->release().schema());
+  if (!kept.empty()) session.Note("these secrets stay as they are now: " + absl::StrJoin(kept, ", "));
+  return ApplyEdit(session, arguments, edit);
 }
 
 }  // namespace cairn::client

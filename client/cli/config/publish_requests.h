@@ -24,6 +24,9 @@ void AddSecretChoice(CLI::App& command, SecretChoice* choice);
 // them.
 absl::StatusOr<v1::PublishResponse> RollBack(Session& session, v1::RollbackRequest request,
                                              SecretChoice choice, bool yes);
+// Puts the way back to release `to` into a new draft, and returns the exit code. The secrets stay as they
+// are.
+int DraftRollback(Session& session, const EditArguments& arguments, uint64_t to);
 
 }  // namespace cairn::client
 

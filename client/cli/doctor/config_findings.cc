@@ -1,9 +1,11 @@
 #include "client/cli/doctor/config_findings.h"
 
+#include <map>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/followers.h"
 #include "client/config_client.h"
 
 namespace cairn::client {
@@ -38,6 +40,30 @@ std::vector<v1::Finding> AskAboutRejectedReleases(Client& client) {
       request.set_after(summary.namespace_());
     }
     more = response->more() && !response->configs().empty();
+  }
+  return findings;
+}
+
+std::vector<v1::Finding> AskAboutOrphanedClients(Client& client) {
+  v1::ListConfigClientsRequest request;
+  request.set_only_orphaned(true);
+  request.set_limit(10'000);
+  const auto all = ConfigClient(client).Clients(request).value_or(v1::ListConfigClientsResponse());
+  // A member of an older build ignores the filter.
+  std::map<std::string, v1::ListConfigClientsResponse> by_name;
+  for (const v1::ConfigClientInfo& one : all.clients()) {
+    if (one.orphaned()) *by_name[one.namespace_()].add_clients() = one;
+  }
+  for (const v1::ConfigFetch& one : all.fetches()) {
+    if (one.orphaned()) *by_name[one.namespace_()].add_fetches() = one;
+  }
+  std::vector<v1::Finding> findings;
+  for (const auto& [name, list] : by_name) {
+    v1::Finding& finding = findings.emplace_back();
+    finding.set_severity(v1::Finding::WARNING);
+    finding.set_check("deleted-config");
+    finding.set_text(absl::StrCat(name, " has been deleted, but is in use by ", FollowersText(list)));
+    finding.set_next_step("publish it again, or point these programs at another namespace");
   }
   return findings;
 }

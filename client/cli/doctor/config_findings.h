@@ -1,4 +1,5 @@
-// Asks the cluster for the releases that clients reject.
+// Asks the cluster for the releases that clients reject, and for the deleted configurations that clients
+// follow.
 //
 // Thread safety: as the client.
 
@@ -14,6 +15,8 @@ namespace cairn::client {
 
 // Returns one finding for each rejected release that the caller may read.
 std::vector<v1::Finding> AskAboutRejectedReleases(Client& client);
+// Returns one finding for each such configuration that the caller may read.
+std::vector<v1::Finding> AskAboutOrphanedClients(Client& client);
 
 }  // namespace cairn::client
 

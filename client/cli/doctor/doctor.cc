@@ -8,10 +8,12 @@ namespace cairn::client {
 std::vector<v1::Finding> Examine(const ClusterFacts& facts) {
   std::vector<v1::Finding> findings = doctor::Examine({facts.view.members, facts.view.linearizable}, facts);
   findings.insert(findings.end(), facts.xds.begin(), facts.xds.end());
-  if (!facts.rejected_releases.empty()) {
+  for (const std::vector<v1::Finding>* named : {&facts.rejected_releases, &facts.orphaned_clients}) {
+    if (named->empty()) continue;
     // These findings have names and reasons, which the members' own count lacks.
-    std::erase_if(findings, [](const v1::Finding& finding) { return finding.check() == "config"; });
-    findings.insert(findings.end(), facts.rejected_releases.begin(), facts.rejected_releases.end());
+    std::erase_if(findings,
+                  [named](const v1::Finding& finding) { return finding.check() == named->front().check(); });
+    findings.insert(findings.end(), named->begin(), named->end());
   }
   for (const v1::Finding& step : facts.production) {
     if (step.severity() != v1::Finding::OK) findings.push_back(step);

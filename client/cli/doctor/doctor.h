@@ -19,6 +19,7 @@ struct ClusterFacts : doctor::Answers {
   ClusterView view;
   std::vector<v1::Finding> xds = {};
   std::vector<v1::Finding> rejected_releases = {};
+  std::vector<v1::Finding> orphaned_clients = {};
   std::vector<v1::Finding> production = {};  // from JudgeProduction
 };
 

@@ -247,6 +247,11 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
     };
     if (std::ranges::any_of(facts.members, has_rejections))
       facts.rejected_releases = AskAboutRejectedReleases(session.client());
+    const auto has_orphans = [](const MemberFacts& member) {
+      return member.diagnosis.has_value() && member.diagnosis->orphaned_clients() > 0;
+    };
+    if (std::ranges::any_of(facts.members, has_orphans))
+      facts.orphaned_clients = AskAboutOrphanedClients(session.client());
   }
   const bool lacks_diagnosis = std::ranges::any_of(facts.members, [](const MemberFacts& member) {
     return member.answers() && !member.diagnosis.has_value();

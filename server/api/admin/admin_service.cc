@@ -13,6 +13,7 @@
 #include "proto/internal/command.pb.h"
 #include "server/api/admin/diagnosis.h"
 #include "server/api/admin/move_to_tls.h"
+#include "server/api/admin/release_findings.h"
 #include "server/api/admin/secret_findings.h"
 #include "server/api/admin/usage_lists.h"
 #include "server/api/metrics/process_stats.h"
@@ -21,17 +22,6 @@
 
 namespace cairn::server {
 namespace {
-
-v1::Finding JudgeMissingPrometheus(uint64_t member) {
-  v1::Finding finding;
-  finding.set_severity(v1::Finding::WARNING);
-  finding.set_check("prometheus");
-  finding.set_member_id(member);
-  finding.set_text(
-      "rollouts use metrics, but this member has no --prometheus-url, so they wait while it leads");
-  finding.set_next_step("give all members the same --prometheus-url, and restart them one by one");
-  return finding;
-}
 
 using internal::MemberChange;
 
@@ -274,11 +264,13 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
       options.config == nullptr || measured.is_new ? ConfigHealth() : options.config->health();
   for (const v1::Finding& finding : JudgeSecretKeys(measured.self.value(), config))
     measured.security.push_back(finding);
-  if (config.lacks_prometheus) measured.security.push_back(JudgeMissingPrometheus(measured.self.value()));
+  for (const v1::Finding& finding : JudgeReleaseGuards(measured.self.value(), config))
+    measured.security.push_back(finding);
 
   v1::DiagnoseResponse response;
   response.mutable_secret_keys()->Add(config.secret_keys.begin(), config.secret_keys.end());
   response.set_rejecting_clients(config.rejecting_clients);
+  if (config.orphaned_clients > 0) response.set_orphaned_clients(config.orphaned_clients);
   response.set_rollout_lost_clients(config.rollouts.lost_clients);
   response.set_rollout_unhealthy_instances(config.rollouts.unhealthy_instances);
   response.set_waiting_rollouts(config.rollouts.without_clients);

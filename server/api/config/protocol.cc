@@ -46,6 +46,11 @@ std::unique_ptr<Api> StartConfig(const ApiContext& context, Listeners& listeners
   AddMethod(server, config, "/cairn.v1.Config/AbortRollout", Rule::kConfigRollout, &Config::AbortRollout);
   AddMethod(server, config, "/cairn.v1.Config/ReportConfig", Rule::kConfigRead, &Config::Report);
   AddMethod(server, config, "/cairn.v1.Config/ListConfigClients", Rule::kConfigRead, &Config::Clients);
+  AddMethod(server, config, "/cairn.v1.Config/Protect", Rule::kRoot, &Config::Protect);
+  AddMethod(server, config, "/cairn.v1.Config/Unprotect", Rule::kRoot, &Config::Unprotect);
+  AddMethod(server, config, "/cairn.v1.Config/ListProtections", Rule::kConfigList, &Config::ListProtections);
+  AddMethod(server, config, "/cairn.v1.Config/ListWaitingDrafts", Rule::kConfigList,
+            &Config::ListWaitingDrafts);
   AddWatch<cairn::v1::WatchConfigRequest>(server, config, "/cairn.v1.Config/WatchConfig", Rule::kConfigRead,
                                           context.leader_needs);
   for (HttpRouter* router : listeners.cairn_http())

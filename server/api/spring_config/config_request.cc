@@ -15,7 +15,8 @@
 namespace cairn::server::spring {
 namespace {
 
-constexpr char kSharedApplication[] = "application";
+using formats::kSharedApplication;
+
 constexpr int kMaxEarlierSplits = 8;
 
 // Removes the ending of a merged document from `name`.

@@ -1,4 +1,5 @@
-# Dynamic configuration: the catalog, validation and watches. The folders metrics/, rollout/ and service/ build on them.
+# Dynamic configuration: the catalog, validation and watches. The folders metrics/, protection/, rollout/ and service/
+# build on them.
 add_subdirectory(schema)
 add_subdirectory(secrets)
 
@@ -13,5 +14,6 @@ cairn_library(cairn_config_catalog WARM
   LINK cairn_names cairn_net cairn_config_files cairn_config_secrets cairn_config_validation cairn_kernel)
 
 add_subdirectory(metrics)
+add_subdirectory(protection)
 add_subdirectory(rollout)
 add_subdirectory(service)

@@ -197,6 +197,9 @@ void ConfigCatalog::BeginAt(Revision revision) {
   children_.clear();
   changed_.clear();
   leftovers_.clear();
+  protections_.clear();
+  protections_revision_ = Revision();
+  emergencies_.Clear();
   revision_ = revision;
 }
 
@@ -225,6 +228,11 @@ std::vector<std::string> ConfigCatalog::ChildrenOf(const std::string& name) cons
   if (found == children_.end()) return {};
   const std::set<std::string> children(found->second.begin(), found->second.end());
   return {children.begin(), children.end()};
+}
+
+bool ConfigCatalog::IsDeleted(std::string_view name) const {
+  const ConfigNamespace* found = FindHead(name);
+  return found != nullptr && storage::IsTombstone(found->head);
 }
 
 std::set<std::string> ConfigCatalog::TakeChanged() { return std::exchange(changed_, {}); }
@@ -275,17 +283,31 @@ void ConfigCatalog::PutHead(ConfigNamespace* name_space, std::string_view value,
   name_space->guard.clear_unhealthy_limit_is_implied();
 }
 
+bool ConfigCatalog::ApplyOutsideNamespaces(const storage::ConfigKey& key, const std::string_view* value,
+                                           Revision revision) {
+  switch (key.kind) {
+    case storage::ConfigKind::kLeftover:
+      leftovers_.erase(std::string(key.name_space));
+      if (value != nullptr) leftovers_.emplace(key.name_space);
+      return true;
+    case storage::ConfigKind::kProtection:
+      protections_.erase(std::string(key.name_space));
+      if (value != nullptr) protections_.emplace(key.name_space, Parse<v1::ConfigProtection>(*value));
+      return true;
+    case storage::ConfigKind::kProtectionsRevision:
+      protections_revision_ = value == nullptr ? Revision() : revision;
+      return true;
+    case storage::ConfigKind::kEmergencies:
+      emergencies_ = Parse<internal::ConfigEmergencies>(value == nullptr ? "" : *value);
+      return true;
+    default:
+      return false;
+  }
+}
+
 void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, Revision revision) {
   storage::ConfigKey parsed;
-  if (!storage::ParseConfigKey(key, &parsed)) return;
-  if (parsed.kind == storage::ConfigKind::kLeftover) {
-    if (value != nullptr) {
-      leftovers_.emplace(parsed.name_space);
-    } else if (const auto left = leftovers_.find(parsed.name_space); left != leftovers_.end()) {
-      leftovers_.erase(left);
-    }
-    return;
-  }
+  if (!storage::ParseConfigKey(key, &parsed) || ApplyOutsideNamespaces(parsed, value, revision)) return;
   auto found = namespaces_.find(parsed.name_space);
   if (found == namespaces_.end()) {
     if (value == nullptr) return;
@@ -328,8 +350,8 @@ void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, R
       changed_.insert(name_space.name);
       break;
     }
-    case storage::ConfigKind::kLeftover:
-      break;  // above
+    default:
+      break;
   }
   if (!name_space.has_head && name_space.drafts.empty() && name_space.totals.empty() &&
       name_space.canaries.serial() == 0) {

@@ -21,6 +21,7 @@
 #include "server/services/config/releases.h"
 #include "server/services/config/rollout_client.h"
 #include "storage/ports/types.h"
+#include "storage/tables/config/config_keys.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/rollout_sum.h"
 
@@ -107,6 +108,14 @@ class ConfigCatalog {
   const std::set<std::string, std::less<>>& leftovers() const { return leftovers_; }
   // Those that have it for a parent.
   std::vector<std::string> ChildrenOf(const std::string& name) const;
+  // True if it had a release, and has had none since its deletion.
+  bool IsDeleted(std::string_view name) const;
+
+  // By scope.
+  const std::map<std::string, v1::ConfigProtection, std::less<>>& protections() const { return protections_; }
+  // As storage::ConfigTables::ProtectionsRevision().
+  storage::Revision protections_revision() const { return protections_revision_; }
+  const internal::ConfigEmergencies& emergencies() const { return emergencies_; }
 
   ConfigChain ChainFor(const std::string& name, const ConfigIdentity& client) const;
   // All namespaces that can have a part in it, for whatever client.
@@ -118,6 +127,9 @@ class ConfigCatalog {
   const ConfigNamespace* FindHead(std::string_view name) const;
   void PutHead(ConfigNamespace* name_space, std::string_view value, storage::Revision revision);
   void NoteParents(const ConfigNamespace& name_space, bool add);
+  // Returns false if the record belongs to a ConfigNamespace.
+  bool ApplyOutsideNamespaces(const storage::ConfigKey& key, const std::string_view* value,
+                              storage::Revision revision);
 
   Releases& releases_;
   storage::Revision revision_;
@@ -125,6 +137,9 @@ class ConfigCatalog {
   std::map<std::string, std::multiset<std::string>> children_;
   std::set<std::string> changed_;
   std::set<std::string, std::less<>> leftovers_;
+  std::map<std::string, v1::ConfigProtection, std::less<>> protections_;
+  storage::Revision protections_revision_;
+  internal::ConfigEmergencies emergencies_;
 };
 
 }  // namespace cairn::server

@@ -33,6 +33,13 @@ struct RolloutTroubles {
   uint32_t waiting = 0;          // These wait for any reason but a pause.
 };
 
+// Somebody has overridden a protection.
+struct RecentEmergency {
+  std::string name_space, author, reason;
+  std::string action;  // such as "published release 7 of"
+  int64_t time_ms = 0;
+};
+
 // What `cairn doctor` needs to know of configurations on one member.
 struct ConfigHealth {
   // The numbers of namespaces that need one key for their secrets.
@@ -47,6 +54,9 @@ struct ConfigHealth {
   uint32_t rejecting_clients = 0;       // as in DiagnoseResponse
   RolloutTroubles rollouts;
   bool lacks_prometheus = false;  // Rollouts use metrics, and this member has no --prometheus-url.
+  uint32_t orphaned_clients = 0;  // as in DiagnoseResponse
+  std::vector<RecentEmergency> emergencies;
+  bool has_reviews_without_logins = false;  // A protection demands a review, and authentication is off.
 };
 
 // A client has read its whole configuration through Spring's API, and does not watch it.
@@ -135,6 +145,15 @@ class Config {
                       Done<v1::ReportConfigResponse> done) = 0;
   virtual void Clients(const Caller& caller, v1::ListConfigClientsRequest request,
                        Done<v1::ListConfigClientsResponse> done) = 0;
+
+  // --- Protections.
+  virtual void Protect(const Caller& caller, v1::ProtectRequest request, Done<v1::ProtectResponse> done) = 0;
+  virtual void Unprotect(const Caller& caller, v1::UnprotectRequest request,
+                         Done<v1::UnprotectResponse> done) = 0;
+  virtual void ListProtections(const Caller& caller, v1::ListProtectionsRequest request,
+                               Done<v1::ListProtectionsResponse> done) = 0;
+  virtual void ListWaitingDrafts(const Caller& caller, v1::ListWaitingDraftsRequest request,
+                                 Done<v1::ListWaitingDraftsResponse> done) = 0;
 
   virtual ConfigHealth health() const = 0;
 };

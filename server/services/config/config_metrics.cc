@@ -17,6 +17,10 @@ void AddConfigMetrics(const ConfigStats& stats, MetricFamilies* out) {
   out->Gauge("cairn_config_rollout_unhealthy_instances",
              "Instances that have turned unhealthy in the rollouts that are under way.",
              stats.rollout_troubles.unhealthy_instances);
+  out->Gauge("cairn_config_protections", "Protections that demand a review or a bake.", stats.protections);
+  out->Gauge("cairn_config_last_emergency_timestamp_seconds",
+             "When somebody last overrode a protection, in seconds since 1970; 0 if nobody has.",
+             stats.last_emergency_ms / 1000);
   out->Gauge("cairn_config_secret_keys_missing",
              "Keys that this member lacks, and that secrets of current, pinned or rolling releases need.",
              stats.missing_secret_keys);

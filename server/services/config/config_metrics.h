@@ -15,6 +15,8 @@ struct ConfigStats {
   uint64_t guard_aborts = 0;          // proposed by this member
   size_t namespaces = 0;
   size_t rollouts = 0;  // that run
+  size_t protections = 0;
+  int64_t last_emergency_ms = 0;
   RolloutTroubles rollout_troubles;
   size_t missing_secret_keys = 0;  // that releases in use need
   bool ready = false;

@@ -60,6 +60,12 @@ inline constexpr size_t kCanariesShown = 20;
 inline constexpr absl::Duration kWaitForPlace = absl::Seconds(2);
 inline constexpr size_t kMetricQueryBytes = 4096;
 
+// --- Protections ---
+inline constexpr int kPipelineUsers = 16;
+// An undo passes over at most this many releases that have changed no value, or only secrets.
+inline constexpr int kReleasesSkippedByUndo = 100;
+inline constexpr absl::Duration kEmergencyShownFor = absl::Hours(24);
+
 // --- Clients that only fetch ---
 inline constexpr size_t kFetchesRemembered = 50'000;  // pairs of a namespace and an address
 inline constexpr absl::Duration kFetchCountsFor = absl::Hours(24);

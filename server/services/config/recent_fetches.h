@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "server/services/config/rollout_selection.h"
+#include "server/services/config/catalog.h"
 
 namespace cairn::server {
 
@@ -31,8 +31,8 @@ class RecentFetches {
   // Returns false if it ignores the fetch.
   bool Add(Fetch fetch);
   const std::map<std::string, ByAddress>& by_namespace() const { return by_namespace_; }
-  // Appends up to `limit` fetches of a namespace, or of all if it is empty.
-  void List(const std::string& name_space, uint32_t limit, absl::Duration now,
+  // Appends the fetches that the request selects, up to its limit.
+  void List(const v1::ListConfigClientsRequest& request, const ConfigCatalog& catalog, absl::Duration now,
             v1::ListConfigClientsResponse* response) const;
 
  private:

@@ -50,6 +50,11 @@ struct ConfigWatches::Client : Watcher {
             .is_unhealthy = is_unhealthy};
   }
 
+  // Spring's streams and the member's own watches also ask for namespaces that need not exist.
+  bool MissesDeletedNamespace() const {
+    return !caller.is_member() && (had_release || client_name != "spring");
+  }
+
   bool IsStart() const { return after == Revision(0) && (identity.has_run_id || after_version.empty()); }
 
   Caller caller = Caller::Anonymous();
@@ -85,6 +90,7 @@ struct ConfigWatches::Client : Watcher {
   bool has_reported = false;
   bool needs_restart = false;
   bool is_unhealthy = false;  // It outlasts a change of the view, until the next report.
+  bool had_release = false;   // of the namespace itself, in an earlier view
   // Of all views that it has been sent. A client that rejects a release still runs an earlier one.
   std::vector<std::string> secret_sources;
 };
@@ -288,6 +294,7 @@ bool ConfigWatches::Deliver(Watcher& served) {
       // The rollout's next look could be too late, because the client may have failed by then.
       ForEachRollout(watcher, watcher.given, watcher.has.get(),
                      std::bind_front(&RolloutObserver::OnTarget, &rollouts_));
+      watcher.had_release = watcher.had_release || (watcher.has != nullptr && watcher.has->release() != 0);
       watcher.has = std::move(watcher.to.view);
       watcher.withheld = std::move(watcher.to.withheld);
       watcher.withheld_is_unknown = false;
@@ -488,9 +495,13 @@ void ConfigWatches::List(const cairn::v1::ListConfigClientsRequest& request, uin
     if (!is_asked &&
         !(request.only_needing_restart() && static_cast<const Namespace&>(*group).ancestry.contains(only)))
       continue;
+    const bool is_deleted = catalog_.IsDeleted(name);
+    if (request.only_orphaned() && !is_deleted) continue;
     for (const auto& [number, one] : group->watchers) {
       const auto& watcher = static_cast<const Client&>(*one);
       if (request.only_needing_restart() && !watcher.needs_restart) continue;
+      const bool is_orphaned = is_deleted && watcher.MissesDeletedNamespace();
+      if (request.only_orphaned() && !is_orphaned) continue;
       if (static_cast<uint32_t>(response->clients_size()) >= limit) return response->set_more(true);
       cairn::v1::ConfigClientInfo* client = response->add_clients();
       client->set_member_id(header_(catalog_.revision(), 0).member_id());
@@ -508,6 +519,7 @@ void ConfigWatches::List(const cairn::v1::ListConfigClientsRequest& request, uin
       client->set_selected(watcher.selected);
       if (watcher.needs_restart) client->set_needs_restart(true);
       if (watcher.is_unhealthy) client->set_unhealthy(true);
+      if (is_orphaned) client->set_orphaned(true);
     }
   }
 }

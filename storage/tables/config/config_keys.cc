@@ -54,6 +54,8 @@ std::string ConfigLeftoverKey(std::string_view name_space) { return Begin("cmx",
 
 std::string ConfigCanariesKey(std::string_view name_space) { return Begin("cmc", name_space); }
 
+std::string ConfigProtectionKey(std::string_view scope) { return Begin(kConfigProtections, scope); }
+
 std::string ConfigReleasePrefix(std::string_view name_space) { return BeginInside("csr", name_space); }
 
 std::string ConfigReleaseKey(std::string_view name_space, uint64_t number) {
@@ -97,7 +99,8 @@ bool ParseConfigKey(std::string_view key, ConfigKey* parsed) {
   const std::string_view rest = key.substr(kConfigInMemory.size() + 1);
   parsed->name_space = rest.substr(0, rest.find(kConfigSeparator));
   if (parsed->kind == ConfigKind::kHead || parsed->kind == ConfigKind::kLeftover ||
-      parsed->kind == ConfigKind::kCanaries) {
+      parsed->kind == ConfigKind::kCanaries || parsed->kind == ConfigKind::kProtection ||
+      parsed->kind == ConfigKind::kProtectionsRevision || parsed->kind == ConfigKind::kEmergencies) {
     return parsed->name_space.size() == rest.size();
   }
   if (parsed->name_space.size() == rest.size()) return false;

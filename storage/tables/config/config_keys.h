@@ -7,8 +7,13 @@
 //   cmt namespace NUL member        ConfigTotals     cse namespace NUL draft NUL key ConfigDraftItem
 //   cmx namespace                   ConfigLeftover   csn namespace NUL number child (empty)
 //   cmc namespace                   ConfigCanaries   csc namespace NUL child (empty)
+//   cmp scope                       ConfigProtection
+//   cmv                             (empty)
+//   cme                             ConfigEmergencies
 //
-// The last ones: `child` has pinned that release of the namespace; it has the namespace for a parent, or has
+// `cmv` exists while there is a protection. Its revision changes with each change of protections or parents.
+//
+// csn and csc: `child` has pinned that release of the namespace; it has the namespace for a parent, or has
 // pinned a release of another one that does.
 //
 // Thread safety: pure functions.
@@ -26,6 +31,9 @@ namespace cairn::storage {
 inline constexpr std::string_view kConfigInMemory = "cm";
 // The edits of all drafts begin with it.
 inline constexpr std::string_view kConfigDraftItems = "cse";
+inline constexpr std::string_view kConfigProtections = "cmp";
+inline constexpr std::string_view kConfigProtectionsRevision = "cmv";
+inline constexpr std::string_view kConfigEmergencies = "cme";
 
 enum class ConfigKind : char {
   kHead = 'h',
@@ -33,6 +41,9 @@ enum class ConfigKind : char {
   kTotals = 't',
   kLeftover = 'x',
   kCanaries = 'c',
+  kProtection = 'p',
+  kProtectionsRevision = 'v',
+  kEmergencies = 'e',
 };
 
 std::string ConfigHeadKey(std::string_view name_space);
@@ -45,6 +56,7 @@ std::string ConfigPinKey(std::string_view name_space, uint64_t number, std::stri
 std::string ConfigChildKey(std::string_view name_space, std::string_view child);
 std::string ConfigLeftoverKey(std::string_view name_space);
 std::string ConfigCanariesKey(std::string_view name_space);
+std::string ConfigProtectionKey(std::string_view scope);
 
 // All records of these kinds of one namespace (and draft) begin with it.
 std::string ConfigDraftPrefix(std::string_view name_space);
@@ -59,7 +71,7 @@ std::vector<std::string> ConfigTenantPrefixes(std::string_view tenant);
 // What a key of the tables in memory names.
 struct ConfigKey {
   ConfigKind kind;
-  std::string_view name_space;  // all into the key
+  std::string_view name_space;  // all into the key; of kProtection: the scope
   std::string_view draft;       // of kDraft
   uint64_t member = 0;          // of kTotals
 };

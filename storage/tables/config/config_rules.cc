@@ -11,6 +11,7 @@
 #include "storage/tables/config/content.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/limits.h"
+#include "storage/tables/config/protection.h"
 #include "storage/tables/config/publication.h"
 #include "storage/tables/config/rollout_rules.h"
 
@@ -35,10 +36,10 @@ class DraftEditor {
   DraftEditor(const ConfigDraftEdit& command, int64_t now_ms, const std::string& owner, ConfigTables* tables)
       : command_(command), tables_(tables) {
     head_ = tables_->Head();
-    if (std::optional<ConfigDraftRecord> found = tables_->Draft(command_.draft())) {
-      existed_ = true;
-      if (!command_.restart()) record_ = *std::move(found);
-    }
+    const std::optional<ConfigDraftRecord> found = tables_->Draft(command_.draft());
+    existed_ = found.has_value();
+    if (found.has_value() && !command_.restart()) record_ = *found;
+    SetEditors(command_, found.has_value() ? &*found : nullptr, &record_);
     fresh_ = !existed_ || command_.restart();
     if (fresh_) record_.set_base(head_.has_value() ? head_->current() : 0);
     record_.set_author(command_.author());
@@ -156,23 +157,16 @@ ClientError SetRetention(const cairn::v1::ConfigRetention& retention, int64_t no
   return ClientError::kOk;
 }
 
-}  // namespace
-
-ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, ConfigResult* result,
-                               std::string_view user) {
-  // The doors say what is wrong with a name. Here it is only kept from being mistaken for another.
-  if (!IsConfigName(command.namespace_())) return ClientError::kConfigInvalid;
-  ConfigTables tables(command.namespace_(), txn);
-  ConfigResult nobody;
-  ConfigResult* out = result == nullptr ? &nobody : result;
+ClientError ApplyConfigChange(const ConfigCommand& command, const std::string& owner, ConfigTables& tables,
+                              ConfigResult* out) {
   switch (command.change_case()) {
     case ConfigCommand::kEditDraft:
       if (!IsConfigName(command.edit_draft().draft())) return ClientError::kConfigInvalid;
-      return DraftEditor(command.edit_draft(), command.now_ms(), OwnerFor(user, *txn), &tables).Run(out);
+      return DraftEditor(command.edit_draft(), command.now_ms(), owner, &tables).Run(out);
     case ConfigCommand::kDiscardDraft:
       return DiscardDraft(command.discard_draft().draft(), &tables, out);
     case ConfigCommand::kPublish:
-      return Publish(command.publish(), command.now_ms(), &tables, out);
+      return Publish(command.publish(), command.clearance(), command.now_ms(), &tables, out);
     case ConfigCommand::kSetRetention:
       return SetRetention(command.set_retention(), command.now_ms(), &tables, out);
     case ConfigCommand::kMoveRollout:
@@ -190,6 +184,10 @@ ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, Conf
     case ConfigCommand::kSweep:
       Sweep(&tables);
       return ClientError::kOk;
+    case ConfigCommand::kProtect:
+      return Protect(command.protect(), &tables);
+    case ConfigCommand::kUnprotect:
+      return Unprotect(&tables);
     case ConfigCommand::CHANGE_NOT_SET:
       break;
   }
@@ -197,9 +195,26 @@ ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, Conf
   return ClientError::kOk;
 }
 
+}  // namespace
+
+ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, ConfigResult* result,
+                               std::string_view user) {
+  // The doors say what is wrong with a name. Here it is only kept from being mistaken for another.
+  if (!IsConfigName(command.namespace_())) return ClientError::kConfigInvalid;
+  ConfigTables tables(command.namespace_(), txn);
+  if (HasOutdatedClearance(command, tables)) return ClientError::kConfigProtectionsChanged;
+  ConfigResult nobody;
+  ConfigResult* out = result == nullptr ? &nobody : result;
+  const ClientError error = ApplyConfigChange(command, OwnerFor(user, *txn), tables, out);
+  if (error == ClientError::kOk && command.has_clearance() && !out->unchanged())
+    RecordClearance(command, *out, &tables);
+  return error;
+}
+
 // The service checks the new parents of a release, because only the state knows which parents are new.
 void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit) {
   const auto needs = [&](internal::Right right) { visit(Need::Config(right, command.namespace_())); };
+  if (command.clearance().has_emergency()) needs(internal::CONFIG_APPROVE);
   switch (command.change_case()) {
     case internal::ConfigCommand::kEditDraft:
     case internal::ConfigCommand::kDiscardDraft:
@@ -218,6 +233,9 @@ void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit) {
       return needs(internal::CONFIG_APPROVE);
     case internal::ConfigCommand::kSetRetention:
       return needs(internal::CONFIG_APPROVE);
+    case internal::ConfigCommand::kProtect:
+    case internal::ConfigCommand::kUnprotect:
+      return visit({Need::Kind::kRoot});
     case internal::ConfigCommand::kTotals:
     case internal::ConfigCommand::kCanaries:
     case internal::ConfigCommand::kClaimPlace:

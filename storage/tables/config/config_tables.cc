@@ -209,6 +209,51 @@ void ConfigTables::PutLeftover(const ConfigLeftover& leftover) {
 
 void ConfigTables::DeleteLeftover() { txn_->Delete(Space::kSystem, ConfigLeftoverKey(name_space_)); }
 
+// --- Protections ---
+
+bool ConfigTables::HasProtection() const {
+  return txn_->Get(Space::kSystem, ConfigProtectionKey(name_space_)).has_value();
+}
+
+void ConfigTables::PutProtection(const cairn::v1::ConfigProtection& protection) {
+  Store(txn_, ConfigProtectionKey(name_space_), protection);
+  RaiseProtectionsRevision();
+}
+
+void ConfigTables::DeleteProtection() {
+  const bool is_last = CountProtections() == 1;
+  txn_->Delete(Space::kSystem, ConfigProtectionKey(name_space_));
+  if (!is_last) return RaiseProtectionsRevision();
+  txn_->Delete(Space::kSystem, kConfigProtectionsRevision);
+}
+
+size_t ConfigTables::CountProtections() const {
+  size_t count = 0;
+  txn_->VisitKeys(Space::kSystem, kConfigProtections, [&count](std::string_view) {
+    ++count;
+    return true;
+  });
+  return count;
+}
+
+int64_t ConfigTables::ProtectionsRevision() const {
+  const std::optional<TableValue> value = txn_->Get(Space::kSystem, kConfigProtectionsRevision);
+  return value.has_value() ? value->mod_revision.value() : 0;
+}
+
+void ConfigTables::RaiseProtectionsRevision() {
+  if (ProtectionsRevision() != revision()) txn_->Put(Space::kSystem, kConfigProtectionsRevision, {}, 0);
+}
+
+internal::ConfigEmergencies ConfigTables::Emergencies() const {
+  return Find<internal::ConfigEmergencies>(txn_, std::string(kConfigEmergencies))
+      .value_or(internal::ConfigEmergencies());
+}
+
+void ConfigTables::PutEmergencies(const internal::ConfigEmergencies& emergencies) {
+  Store(txn_, std::string(kConfigEmergencies), emergencies);
+}
+
 void ConfigTables::DeleteAll(const std::string& prefix) {
   std::vector<std::string> keys;
   txn_->VisitKeys(Space::kSystem, prefix, [&](std::string_view key) {

@@ -92,6 +92,17 @@ class ConfigTables {
   void PutLeftover(const cairn::internal::ConfigLeftover& leftover);
   void DeleteLeftover();
 
+  // For these three, name_space() is the protection's scope.
+  bool HasProtection() const;
+  void PutProtection(const cairn::v1::ConfigProtection& protection);
+  void DeleteProtection();
+  size_t CountProtections() const;
+  // Changes with each protection and with each namespace's parents. It is 0 while there is no protection.
+  int64_t ProtectionsRevision() const;
+  void RaiseProtectionsRevision();
+  cairn::internal::ConfigEmergencies Emergencies() const;
+  void PutEmergencies(const cairn::internal::ConfigEmergencies& emergencies);
+
  private:
   void DeleteAll(const std::string& prefix);
 

@@ -37,6 +37,10 @@ inline constexpr size_t kSweptParts = 2'000;
 inline constexpr size_t kIdsKept = 5;
 inline constexpr int kCanaryNames = 1'000;  // of one rollout
 
+inline constexpr size_t kProtections = 256;
+inline constexpr int kEditors = 16;  // of one draft
+inline constexpr int kEmergenciesKept = 16;
+
 }  // namespace cairn::storage::config_limits
 
 #endif  // CAIRN_STORAGE_TABLES_CONFIG_LIMITS_H_

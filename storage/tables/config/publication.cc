@@ -13,6 +13,7 @@
 #include "storage/tables/config/content.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/limits.h"
+#include "storage/tables/config/protection.h"
 #include "storage/tables/config/rollout_rules.h"
 
 namespace cairn::storage {
@@ -110,6 +111,9 @@ void MoveDependencies(const Dependencies& before, const Dependencies& after, Con
        [&](const Pin& pin) { pinned(pin, [&](const ConfigParent& parent) { tables->PutPin(parent); }); });
   each(before.namespaces, after.namespaces, [&](const std::string& name) { tables->DeleteChild(name); });
   each(after.namespaces, before.namespaces, [&](const std::string& name) { tables->PutChild(name); });
+  // A protection covers the parents too, so members must judge the changes on their way to the log again.
+  if (before.releases != after.releases && tables->ProtectionsRevision() != 0)
+    tables->RaiseProtectionsRevision();
 }
 
 ClientError CheckParents(std::string_view name_space, const PublicationReads& reads, const Parents& parents) {
@@ -153,11 +157,12 @@ class Publisher {
             const PublicationReads& reads, int64_t now_ms, ConfigTables* tables)
       : name_space_(name_space), publication_(publication), reads_(reads), now_ms_(now_ms), tables_(tables) {}
 
-  ClientError Run(ConfigResult* result) {
+  ClientError Run(const internal::ConfigClearance& clearance, ConfigResult* result) {
     const ClientError error = Prepare(/*drafted=*/nullptr);
     if (error != ClientError::kOk) return error;
     if (!unchanged_) {
       if (HoldsTooMuch()) return ClientError::kConfigHistoryFull;
+      MarkRelease(clearance, &release_);
       Write();
     }
     FillIn(result);
@@ -216,6 +221,7 @@ class Publisher {
     release_.set_author_remark(publication_.author_remark());
     release_.set_comment(publication_.comment());
     release_.set_forced(publication_.forced());
+    *release_.mutable_editors() = publication_.editors();
   }
 
   // --- Content. Nothing is written yet: new parts wait in new_parts_.
@@ -393,12 +399,12 @@ class Publisher {
 
 }  // namespace
 
-ClientError Publish(const ConfigPublication& publication, int64_t now_ms, ConfigTables* tables,
-                    ConfigResult* result) {
+ClientError Publish(const ConfigPublication& publication, const internal::ConfigClearance& clearance,
+                    int64_t now_ms, ConfigTables* tables, ConfigResult* result) {
   const PublicationReads reads{std::bind_front(&ConfigTables::HeadOf, tables),
                                std::bind_front(&ConfigTables::ReleaseOf, tables),
                                std::bind_front(&ConfigTables::Part, tables)};
-  return Publisher(tables->name_space(), publication, reads, now_ms, tables).Run(result);
+  return Publisher(tables->name_space(), publication, reads, now_ms, tables).Run(clearance, result);
 }
 
 ClientError PreviewPublication(const std::string& name_space, const ConfigPublication& publication,

@@ -22,8 +22,9 @@ namespace cairn::storage {
 
 // kConfigConflict, kConfigRolloutRunning, kConfigReleaseNotFound, kConfigDraftNotFound, kConfigTooLarge,
 // kConfigParentNotFound, kConfigCycle, kConfigHistoryFull, kConfigInvalid.
-ClientError Publish(const cairn::internal::ConfigPublication& publication, int64_t now_ms,
-                    ConfigTables* tables, cairn::internal::ConfigResult* result);
+ClientError Publish(const cairn::internal::ConfigPublication& publication,
+                    const cairn::internal::ConfigClearance& clearance, int64_t now_ms, ConfigTables* tables,
+                    cairn::internal::ConfigResult* result);
 
 // In `head`, which the caller writes: this release is what clients have; its pins count.
 void SetCurrent(const cairn::internal::ConfigReleaseRecord& release, ConfigTables* tables,

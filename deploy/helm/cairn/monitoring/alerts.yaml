@@ -250,6 +250,13 @@ groups:
         annotations:
           summary: "A rollout of {{ $labels.job }} cannot advance. Run cairn config list, and then cairn config rollout status."
           runbook_url: docs/rollouts.md#when-a-rollout-waits
+      - alert: CairnProtectionOverridden
+        expr: time() - max by (job) (cairn_config_last_emergency_timestamp_seconds{job=~".*cairn.*"} > 0) < 900
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Somebody has overridden a protection of {{ $labels.job }} in an emergency. Run cairn doctor."
+          runbook_url: docs/protection.md#emergencies
       - alert: CairnSecretKeyMissing
         expr: cairn_config_secret_keys_missing{job=~".*cairn.*"} > 0
         for: 5m

@@ -46,20 +46,20 @@ void AddAnswers(const MemberAnswers& answers, const Visible& visible,
 }
 
 // An address may have asked several members. Its latest fetch counts.
-void AddFetches(const MemberAnswers& answers, const Visible& visible, int limit,
-                v1::ListConfigClientsResponse* response) {
+void AddFetches(const MemberAnswers& answers, const Visible& visible,
+                const v1::ListConfigClientsRequest& request, v1::ListConfigClientsResponse* response) {
   std::map<std::pair<std::string, std::string>, v1::ConfigFetch> latest;
   for (const auto& [member, answer] : answers) {
     v1::ListConfigClientsResponse part;
     if (!answer.ok() || !part.ParseFromString(*answer)) continue;
     for (const v1::ConfigFetch& fetch : part.fetches()) {
-      if (!visible.Config(fetch.namespace_())) continue;
+      if (!visible.Config(fetch.namespace_()) || (request.only_orphaned() && !fetch.orphaned())) continue;
       v1::ConfigFetch& known = latest.try_emplace({fetch.namespace_(), fetch.address()}, fetch).first->second;
       if (fetch.age_ms() < known.age_ms()) known = fetch;
     }
   }
   for (auto& [key, fetch] : latest) {
-    if (response->fetches_size() >= limit) return response->set_more(true);
+    if (static_cast<uint32_t>(response->fetches_size()) >= request.limit()) return response->set_more(true);
     response->add_fetches()->Swap(&fetch);
   }
 }
@@ -103,9 +103,10 @@ v1::ListConfigClientsResponse JoinClients(MemberAnswers answers, const v1::ListC
       request.worst_first() ? std::numeric_limits<int>::max() : limit,
       [](const v1::ConfigClientInfo& client) { return std::tie(client.namespace_(), client.client_id()); },
       [&](const v1::ConfigClientInfo& client) {
-        // An older member ignores the filter.
+        // An older member ignores the filters.
         return visible.Config(client.namespace_()) &&
-               (client.needs_restart() || !request.only_needing_restart());
+               (client.needs_restart() || !request.only_needing_restart()) &&
+               (client.orphaned() || !request.only_orphaned());
       },
       &response);
   // The members' totals would include the clients of hidden children.
@@ -116,7 +117,7 @@ v1::ListConfigClientsResponse JoinClients(MemberAnswers answers, const v1::ListC
                            ? listed
                            : SumOfRows<v1::ListConfigClientsResponse>(answers, ClientsOfMember));
   } else if (!request.only_needing_restart()) {
-    AddFetches(answers, visible, limit, &response);
+    AddFetches(answers, visible, request, &response);
   }
   return response;
 }
@@ -205,9 +206,19 @@ std::string ConfigClients::AnswerClients(std::string_view question) const {
     KeepWorstClients(request, &response);
   } else {
     watches_.List(request, request.limit(), &response);
-    fetches_.List(request.namespace_(), request.limit(), store_.kernel().loop().Now(), &response);
+    fetches_.List(request, store_.catalog(), store_.kernel().loop().Now(), &response);
   }
   return response.SerializeAsString();
+}
+
+uint32_t ConfigClients::CountOrphaned() const {
+  v1::ListConfigClientsRequest request;
+  request.set_only_orphaned(true);
+  request.set_limit(config_limits::kList);
+  v1::ListConfigClientsResponse list;
+  watches_.List(request, request.limit(), &list);
+  fetches_.List(request, store_.catalog(), store_.kernel().loop().Now(), &list);
+  return static_cast<uint32_t>(list.clients_size() + list.fetches_size());
 }
 
 void ConfigClients::CountClients(const Caller& caller, bool reveal_reasons, v1::ListConfigsResponse list,

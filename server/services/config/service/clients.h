@@ -26,6 +26,8 @@ class ConfigClients : public ServicePart {
   // Asks all members, and fills in `clients` of each summary that has a release.
   void CountClients(const Caller& caller, bool reveal_reasons, v1::ListConfigsResponse list,
                     Done<v1::ListConfigsResponse> done);
+  // Counts the watches and fetches at this member that miss a deleted namespace, up to 10,000 each.
+  uint32_t CountOrphaned() const;
 
  private:
   void CollectClients(const Caller& caller, v1::ListConfigClientsRequest request, const Visible& visible,

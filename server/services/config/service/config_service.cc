@@ -18,9 +18,9 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, const
           runs_, std::bind_front(&CanaryPlaces::Claims, &places_), options.wall_clock_ms),
       clients_(store_, rights_, secrets_, watches_, fetchers_.recent(), queries),
       metric_queries_(kernel.loop(), options.ask_metric),
-      rollouts_(store_, rights_, secrets_, {watches_, runs_, fetchers_}, queries,
+      rollouts_(store_, rights_, secrets_, protection_checks_, {watches_, runs_, fetchers_}, queries,
                 {options.wall_clock_ms, options.has_overdue_instances, metric_queries_}),
-      removals_(store_, rights_, options.on_deleted) {
+      removals_(store_, rights_, protection_checks_, options.on_deleted) {
   store_.feed().Start();
 }
 
@@ -112,6 +112,9 @@ ConfigStats ConfigService::stats() const {
   for (const auto& [id, use] : CountKeyUses(store_.catalog())) {
     if (use.current + use.pinned > 0 && !secrets_.keys().Has(id)) ++stats.missing_secret_keys;
   }
+  stats.protections = store_.catalog().protections().size();
+  if (const auto& emergencies = store_.catalog().emergencies().latest(); !emergencies.empty())
+    stats.last_emergency_ms = emergencies.rbegin()->time_ms();
   stats.rollout_troubles = rollouts_.Troubles();
   stats.ready = store_.feed().ready();
   stats.watches = watches_.stats();
@@ -131,6 +134,8 @@ ConfigHealth ConfigService::health() const {
       std::ranges::any_of(store_.catalog().namespaces(), [](const auto& entry) {
         return !entry.second.guard.metrics().empty() || !entry.second.head.rollout().metrics().empty();
       });
+  health.orphaned_clients = clients_.CountOrphaned();
+  protections_.FillHealth(&health);
   return health;
 }
 

@@ -13,6 +13,7 @@
 
 #include "server/services/config/config_metrics.h"
 #include "server/services/config/service/files.h"
+#include "server/services/config/service/protections.h"
 #include "server/services/config/service/publisher.h"
 #include "server/services/config/service/removals.h"
 
@@ -150,6 +151,21 @@ class ConfigService final : public Config, private TableFeed::Owner {
                Done<v1::ListConfigClientsResponse> done) override {
     clients_.Clients(caller, std::move(request), std::move(done));
   }
+  void Protect(const Caller& caller, v1::ProtectRequest request, Done<v1::ProtectResponse> done) override {
+    protections_.Protect(caller, std::move(request), std::move(done));
+  }
+  void Unprotect(const Caller& caller, v1::UnprotectRequest request,
+                 Done<v1::UnprotectResponse> done) override {
+    protections_.Unprotect(caller, request, std::move(done));
+  }
+  void ListProtections(const Caller& caller, v1::ListProtectionsRequest request,
+                       Done<v1::ListProtectionsResponse> done) override {
+    protections_.List(caller, request, std::move(done));
+  }
+  void ListWaitingDrafts(const Caller& caller, v1::ListWaitingDraftsRequest request,
+                         Done<v1::ListWaitingDraftsResponse> done) override {
+    protections_.ListWaitingDrafts(caller, request, std::move(done));
+  }
   ConfigHealth health() const override;
 
  private:
@@ -169,6 +185,8 @@ class ConfigService final : public Config, private TableFeed::Owner {
   ConfigViews views_{store_.releases()};
   CheckQueue checks_{store_.kernel().loop()};
   ConfigRights rights_{store_, secrets_};
+  ProtectionChecks protection_checks_{store_, rights_, secrets_};
+  Protections protections_{store_, rights_, protection_checks_};
   RolloutRuns runs_;
   RolloutFetchers fetchers_;
   CanaryPlaces places_{store_.kernel(), std::bind_front(&ConfigStore::ProposeUnwaited, &store_)};
@@ -177,9 +195,10 @@ class ConfigService final : public Config, private TableFeed::Owner {
   MetricQueries metric_queries_;
   Rollouts rollouts_;
   ConfigRemovals removals_;
-  Drafts drafts_{store_, rights_, secrets_, marks_, checks_};
-  Publisher publisher_{store_, rights_, secrets_, marks_, checks_, drafts_, rollouts_, metric_queries_};
-  ConfigReads reads_{store_, rights_, secrets_, views_, watches_, clients_, rollouts_};
+  Drafts drafts_{store_, rights_, secrets_, marks_, protection_checks_, checks_};
+  Publisher publisher_{store_,  rights_, secrets_,  marks_,         protection_checks_,
+                       checks_, drafts_, rollouts_, metric_queries_};
+  ConfigReads reads_{store_, rights_, secrets_, views_, watches_, clients_, rollouts_, protection_checks_};
   ConfigFiles files_{store_, rights_, marks_, checks_, reads_, drafts_};
 };
 

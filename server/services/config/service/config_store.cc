@@ -6,6 +6,7 @@
 #include "server/core/kernel/client_status.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
+#include "storage/ports/need_text.h"
 #include "storage/tables/config/config_keys.h"
 #include "storage/tables/config/config_rules.h"
 #include "storage/tables/config/deletion.h"
@@ -17,6 +18,27 @@ using internal::ConfigResult;
 using storage::Revision;
 using v1::ConfigHeader;
 using v1::ReadOptions;
+
+namespace {
+
+// Returns "" for an ordinary write, which the kernel audits if the audit log covers writes.
+std::string SecurityEventOf(const ConfigCommand& command) {
+  using storage::QuoteName;
+  if (command.has_unprotect()) return "unprotect " + QuoteName(command.namespace_());
+  if (command.clearance().has_emergency()) {
+    return absl::StrCat("emergency in ", QuoteName(command.namespace_()), ": ",
+                        QuoteName(command.clearance().emergency().reason()));
+  }
+  if (!command.has_protect()) return "";
+  std::string event = absl::StrCat("protect ", QuoteName(command.namespace_()),
+                                   command.protect().review() ? ": review" : ": no review", ", bake ",
+                                   absl::FormatDuration(absl::Seconds(command.protect().min_bake_s())));
+  for (const std::string& user : command.protect().pipeline_users())
+    absl::StrAppend(&event, ", pipeline ", QuoteName(user));
+  return event;
+}
+
+}  // namespace
 
 absl::Status ConfigIsDamaged() {
   return absl::DataLossError("what this member has stored is damaged: use another");
@@ -68,12 +90,22 @@ void ConfigStore::Barrier(const Caller& caller, const ReadOptions& read, Done<Co
   });
 }
 
-void ConfigStore::Propose(const Caller& caller, ConfigCommand command,
-                          absl::AnyInvocable<void(absl::StatusOr<ConfigResult>, Revision)> done) {
+void ConfigStore::Propose(const Caller& caller, ConfigCommand command, Proposed done) {
   command.set_now_ms(wall_clock_ms_());
+  // The field needs feature level 14, and says nothing while there is no protection. The log checks a move
+  // only if it has the field.
+  const bool has_level = kernel_.store().level() >= storage::Level::kCanaries;
+  if (command.clearance().revision() == 0 && !(has_level && command.has_move_rollout()))
+    command.clear_clearance();
   kernel_.Propose(caller, storage::CommandOf(command),
-                  [name = command.namespace_(), alive = lifetime_.token(),
-                   done = std::move(done)](storage::Result&& result) mutable {
+                  [this, caller, name = command.namespace_(), event = SecurityEventOf(command),
+                   alive = lifetime_.token(), done = std::move(done)](storage::Result&& result) mutable {
+                    if (alive && !event.empty()) {
+                      kernel_.rights().audit().Record({.caller = caller,
+                                                       .target = event,
+                                                       .result = result.error,
+                                                       .revision = result.revision.value()});
+                    }
                     if (result.error != ClientError::kOk) {
                       const absl::Status status = ConfigStatus(name, result.error);
                       return done(result.body.empty() ? status : absl::Status(status.code(), result.body),

@@ -47,6 +47,7 @@ class ConfigStore : public ServicePart {
   TableFeed& feed() { return feed_; }
   const TableFeed& feed() const { return feed_; }
   FreshReads& fresh_reads() { return fresh_reads_; }
+  int64_t WallClockMs() const { return wall_clock_ms_(); }
   // All parts end together with the store.
   Lifetime::Token token() const { return lifetime_.token(); }
 
@@ -59,8 +60,9 @@ class ConfigStore : public ServicePart {
   absl::Status WhyMissing(const std::string& name, uint64_t number) const;
   // Calls back when the catalog is as fresh as `read` asks for.
   void Barrier(const Caller& caller, const v1::ReadOptions& read, Done<v1::ConfigHeader> done);
-  void Propose(const Caller& caller, internal::ConfigCommand command,
-               absl::AnyInvocable<void(absl::StatusOr<internal::ConfigResult>, storage::Revision)> done);
+  using Proposed = absl::AnyInvocable<void(absl::StatusOr<internal::ConfigResult>, storage::Revision)>;
+  // Changes of protections and emergencies enter the audit log, whatever their result.
+  void Propose(const Caller& caller, internal::ConfigCommand command, Proposed done);
   // For the member's own commands, which their sender repeats if they are lost.
   void ProposeUnwaited(internal::ConfigCommand command);
 

@@ -193,6 +193,15 @@ void Drafts::ProposeEdit(const Caller& caller, DraftChange change, Done<v1::Edit
   edit->mutable_edit()->Swap(change.request.mutable_edit());
   edit->set_author(rights_.AuthorOf(caller, change.request.author()));
   edit->set_restart(change.request.restart());
+  if (!change.is_rebase || change.rebased_editors.has_value()) {
+    // The command carries the editors of a rebased draft, because somebody may restart that draft meanwhile.
+    if (change.rebased_editors.has_value()) *edit->mutable_editors() = *change.rebased_editors;
+    edit->set_keeps_editors(change.is_rebase);
+    const bool is_editor = change.is_rebase ? change.decides_conflict : edit->edit().ByteSizeLong() > 0;
+    if (absl::Status status = protections_.NameEditor(caller, command.namespace_(), is_editor, edit);
+        !status.ok())
+      return done(status);
+  }
   store_.Propose(
       caller, std::move(command),
       [this, change = std::move(change), done = std::move(done)](auto result, Revision revision) mutable {
@@ -256,7 +265,10 @@ void Drafts::RebaseDraft(const Caller& caller, v1::RebaseDraftRequest request,
 // The command cannot insist on a revision of the draft, and it deletes all earlier edits.
 void Drafts::RestartDraft(const Caller& caller, DraftChange change, const v1::GetDraftResponse& found,
                           Done<v1::EditDraftResponse> done) {
-  DraftChange again{.request = {}, .checked_release = change.checked_release};
+  DraftChange again{.request = {},
+                    .checked_release = change.checked_release,
+                    .is_rebase = true,
+                    .rebased_editors = change.rebased_editors};
   again.request.set_namespace_(change.request.namespace_());
   again.request.set_draft(change.request.draft());
   again.request.set_author(change.request.author());
@@ -324,7 +336,11 @@ absl::StatusOr<Drafts::DraftChange> Drafts::PlanRebase(const Caller& caller,
   if (status.ok() && !request.dry_run()) status = secrets_.Reencrypt(name, &*edit);
   if (!status.ok()) return status;
 
-  DraftChange change{.request = {}, .checked_release = head.current()};
+  DraftChange change{.request = {}, .checked_release = head.current(), .is_rebase = true};
+  change.decides_conflict = !conflicts->items().empty() || conflicts->more() || conflicts->schema_changed() ||
+                            conflicts->parents_changed();
+  if (const internal::ConfigEditors* editors = protections_.EditorsOf(name, draft.draft()))
+    change.rebased_editors = *editors;
   if (!were_in_clear.empty()) change.warnings.push_back(WasInClearWarning(were_in_clear));
   change.request.set_namespace_(name);
   change.request.set_draft(draft.draft());
@@ -362,6 +378,13 @@ void Drafts::GetDraft(const Caller& caller, v1::GetDraftRequest request, Done<v1
               absl::Status status = secrets_.Show(caller, mode, name, found->mutable_edit()->mutable_set());
               if (status.ok()) status = secrets_.Show(caller, mode, name, found->mutable_items());
               if (!status.ok()) return done(status);
+              const ProtectionFacts facts = protections_.FactsFor(caller, name);
+              if (!facts.covers.empty()) *found->mutable_demands() = DemandsOf(facts);
+              const std::string obstacle =
+                  found->demands().review()
+                      ? ReviewObstacle(facts.caller, protections_.EditorsOf(name, found->draft().draft()))
+                      : "";
+              if (!obstacle.empty()) found->set_review_obstacle(obstacle);
               done(std::move(found));
             });
 }

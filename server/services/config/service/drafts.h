@@ -4,11 +4,12 @@
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_SERVICE_DRAFTS_H_
 #define CAIRN_SERVER_SERVICES_CONFIG_SERVICE_DRAFTS_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "server/services/config/check_queue.h"
-#include "server/services/config/service/rights.h"
+#include "server/services/config/service/protection_checks.h"
 #include "server/services/config/service/secret_marks.h"
 
 namespace cairn::server {
@@ -16,8 +17,13 @@ namespace cairn::server {
 class Drafts : public ServicePart {
  public:
   Drafts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, const SecretMarks& marks,
-         CheckQueue& checks)
-      : store_(store), rights_(rights), secrets_(secrets), marks_(marks), checks_(checks) {}
+         ProtectionChecks& protections, CheckQueue& checks)
+      : store_(store),
+        rights_(rights),
+        secrets_(secrets),
+        marks_(marks),
+        protections_(protections),
+        checks_(checks) {}
 
   void EditDraft(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
   void GetDraft(const Caller& caller, v1::GetDraftRequest request, Done<v1::GetDraftResponse> done);
@@ -39,6 +45,10 @@ class Drafts : public ServicePart {
     // What the checks have read. The command cannot insist on it, so ProposeEdit() compares it afterwards.
     uint64_t checked_release = 0;
     int64_t checked_version = 0;  // DraftVersion::commands
+    // A rebase repeats the edits of others. Its caller becomes an editor only by deciding a conflict.
+    bool is_rebase = false;
+    bool decides_conflict = false;
+    std::optional<internal::ConfigEditors> rebased_editors = {};  // empty: they are unknown
   };
   void CheckEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
   // Both refuse or warn if the edit replaces a change that somebody else may have made.
@@ -57,6 +67,7 @@ class Drafts : public ServicePart {
   ConfigRights& rights_;
   const Secrets& secrets_;
   const SecretMarks& marks_;
+  ProtectionChecks& protections_;
   CheckQueue& checks_;
 };
 

@@ -13,6 +13,7 @@
 #include "storage/tables/config/content.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/limits.h"
+#include "storage/tables/config/protection.h"
 #include "storage/tables/config/publication.h"
 #include "storage/tables/config/rollout_rules.h"
 
@@ -84,7 +85,34 @@ struct Planner : PlanSources {
     plan.command.set_author(rights.AuthorOf(wish.caller, wish.command.author()));
     plan.command.set_base(plan.head.current());
     plan.command.set_draft_revision(wish.draft.revision());
+    *plan.command.mutable_editors() = wish.draft.editors();
     return wish.command.has_restore() ? ComposeRollback() : ComposeEdit();
+  }
+
+  absl::Status CheckProtection() {
+    ProtectionFacts facts = protections.FactsFor(wish.caller, name);
+    ProtectedChange change{.emergency = wish.emergency,
+                           .draft = wish.command.draft(),
+                           .reviewed_revision = wish.command.draft_revision(),
+                           .restores = wish.command.restore(),
+                           .bake_s = wish.bake_s,
+                           .is_repair = wish.is_repair};
+    if (!facts.covers.empty()) {
+      change.editors = protections.EditorsOf(name, change.draft);
+      protections.CompareWithHistory(wish.caller, name, plan.before, plan.after, &change);
+      Warn(plan, protections.WarnOfNewParents(facts, plan.after));
+    }
+    // A drafter's dry run, as for a pull request, cannot know who will publish.
+    if (wish.right == internal::CONFIG_DRAFT && !change.keeps_values && DemandsOf(facts).review()) {
+      Warn(plan, {"it is protected, so only a second person or a pipeline's user can release this"});
+      facts.has_logins = false;
+    }
+    absl::Status status = protections.Clear(std::move(facts), wish.command.author(), change, &plan.clearance);
+    if (status.ok() && !wish.emergency.empty() && !plan.clearance.has_emergency())
+      Warn(plan, {"no protection stops this release, so it does not count as an emergency"});
+    // A dry run reports faults of the content first, so that an editor can check a draft before its review.
+    if (wish.dry_run) std::swap(status, plan.protection_refusal);
+    return status;
   }
 
   absl::Status CheckSize() {
@@ -158,6 +186,7 @@ struct Planner : PlanSources {
   }
 
   static absl::Status CheckRulesOfLog(PublicationPlan& plan) { return plan.preview.status(); }
+  static absl::Status CheckProtectionOfDryRun(PublicationPlan& plan) { return plan.protection_refusal; }
 
  private:
   static void Warn(PublicationPlan& plan, const std::vector<std::string>& more) {
@@ -286,6 +315,8 @@ struct Planner : PlanSources {
     const ClientError error =
         storage::PreviewPublication(name, plan.command, plan.edit, reads, &*plan.preview);
     if (error != ClientError::kOk) plan.preview = ConfigStatus(name, error);
+    if (plan.preview.ok() && !plan.preview->unchanged())
+      storage::MarkRelease(plan.clearance, plan.preview->mutable_release());
   }
 };
 
@@ -306,6 +337,7 @@ PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& w
       &Planner::CheckBaseIsCurrent,  // Nobody has published since the caller or the draft began.
       &Planner::CheckNoRolloutRuns,  // Or the caller aborts it.
       &Planner::ComposeRelease,      // Its sources exist, and its secrets are not blank and can be encrypted.
+      &Planner::CheckProtection,     // It has the review and the bake that it needs, or is exempt.
       &Planner::CheckSize,           // The items and bytes fit one release.
       &Planner::CheckKeysOfSecrets,  // Members can decrypt each secret that it brings.
       &Planner::CheckRightsOnParents,  // The caller may read what new parents would show.
@@ -321,6 +353,7 @@ PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& w
       Planner::CheckDocumentsParse,      // New documents and a new schema are well formed.
       Planner::CheckSchemaUnlessForced,  // The whole release satisfies its schema.
       Planner::CheckRulesOfLog,  // Parents exist and form no cycle. Outside dry runs, the log checks it.
+      Planner::CheckProtectionOfDryRun,
   };
   return plan;
 }

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "server/services/config/difference.h"
-#include "server/services/config/service/rights.h"
+#include "server/services/config/service/protection_checks.h"
 #include "server/services/config/service/secret_marks.h"
 
 namespace cairn::server {
@@ -28,6 +28,9 @@ struct PublicationWish {
   std::shared_ptr<const v1::ConfigEdit> edit =
       std::make_shared<v1::ConfigEdit>();  // of the call or the draft
   bool keep_secrets = false;
+  uint32_t bake_s = 0;     // of the rollout in `command`
+  bool is_repair = false;  // the same
+  std::string emergency;
   bool force = false;
   bool dry_run = false;
 
@@ -45,6 +48,8 @@ struct PublicationPlan {
   v1::ConfigEdit edit;                                      // has the secrets that the call sent in clear
   internal::ConfigPublication command;                      // for the log, with all secrets encrypted
   Candidate before, after;
+  internal::ConfigClearance clearance;
+  absl::Status protection_refusal;         // of a dry run
   std::vector<std::string> older_secrets;  // as in PublishResponse
   std::vector<std::string> warnings;
   absl::StatusOr<internal::ConfigResult> preview = internal::ConfigResult();  // of a dry run
@@ -64,6 +69,7 @@ struct PlanSources {
   ConfigRights& rights;
   const Secrets& secrets;
   const SecretMarks& marks;
+  ProtectionChecks& protections;
 };
 
 struct MustCatchUp {};

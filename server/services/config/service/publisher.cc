@@ -23,6 +23,7 @@ struct Publisher::Call : PublicationWish {
     proposed.set_namespace_(name);
     *proposed.mutable_publish() = command;
     proposed.mutable_publish()->set_forced(plan != nullptr && plan->command.forced());
+    if (plan != nullptr) *proposed.mutable_clearance() = plan->clearance;
     std::vector<storage::OwnedNeed> needs;
     if (right == internal::CONFIG_DRAFT) {
       needs.emplace_back(storage::Need::Config(right, name));
@@ -66,9 +67,11 @@ absl::Status Publisher::Describe(const Caller& caller, const Request& request, C
   call->dry_run = request.dry_run();
   call->secret_mode = SecretModeOf(request);
   call->rollout = request.rollout();
+  call->emergency = request.emergency();
   absl::Status status = store_.CheckServing(call->name);
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (status.ok()) status = CheckConfigText("comment", request.comment(), config_limits::kCommentBytes);
+  if (status.ok()) status = CheckEmergencyReason(request.has_emergency(), request.emergency());
   if (status.ok() && request.has_rollout()) status = CompletePlan(&call->rollout);
   call->command.set_author(request.author());
   call->command.set_comment(request.comment());
@@ -163,6 +166,8 @@ void Publisher::Enqueue(const CallPtr& call) {
   // Older members would ignore these fields, so drop them. CheckRolloutPlan() has caught up with the level.
   FitPlanToLevel(store_.kernel().store().level(), &call->rollout);
   call->command.set_plan(call->rollout.SerializeAsString());
+  call->bake_s = call->rollout.bake_s();
+  call->is_repair = call->rollout.repair();
   // Only a publication on top of whatever is current waits for the others.
   if (call->base.has_value() || call->command.has_draft() || call->dry_run) return Plan(call);
   queue_.Enter(call->name, [this, call](const absl::Status& status) {
@@ -174,7 +179,7 @@ void Publisher::Enqueue(const CallPtr& call) {
 void Publisher::Plan(const CallPtr& call) {
   call->retries_until =
       std::min(call->retries_until, store_.kernel().loop().Now() + config_limits::kPublishTimeLimit);
-  const PlanOutcome outcome = PlanPublication({store_, rights_, secrets_, marks_}, *call);
+  const PlanOutcome outcome = PlanPublication({store_, rights_, secrets_, marks_, protections_}, *call);
   if (std::holds_alternative<MustCatchUp>(outcome)) return CatchUp(call);
   if (const auto* refusal = std::get_if<absl::Status>(&outcome)) return call->Answer(*refusal);
   call->plan = std::get<std::shared_ptr<PublicationPlan>>(outcome);
@@ -207,7 +212,8 @@ void Publisher::CatchUp(const CallPtr& call) {
 void Publisher::Propose(const CallPtr& call) {
   call->warnings = std::move(call->plan->warnings);
   call->older_secrets = std::move(call->plan->older_secrets);
-  // A forced release needs one more right. The log checks it, so a dry run must check it here.
+  // A forced release and an emergency need one more right. The log checks it, so a dry run must check it
+  // here.
   if (call->dry_run)
     return rights_.Authorize(call->caller, call->Needs(), call->edit->ByteSizeLong(),
                              Then(call, &Publisher::ShowPlan));
@@ -215,6 +221,7 @@ void Publisher::Propose(const CallPtr& call) {
   internal::ConfigCommand command;
   command.set_namespace_(call->name);
   *command.mutable_publish() = std::move(call->plan->command);
+  *command.mutable_clearance() = std::move(call->plan->clearance);
   call->plan.reset();  // It holds whole releases, and many calls may wait for the log.
   store_.Propose(
       call->caller, std::move(command), [this, call](const auto& result, storage::Revision revision) {
@@ -224,7 +231,8 @@ void Publisher::Propose(const CallPtr& call) {
               "it restore the secrets, and then set them again"));
         }
         if (!result.ok()) {
-          // Another release, rollout or edit came first. A new plan builds on it, or says what it was.
+          // Another release, rollout, edit or protection came first. A new plan builds on it, or says what it
+          // was.
           const bool was_overtaken = absl::IsAborted(result.status()) ||
                                      (absl::IsFailedPrecondition(result.status()) && !call->caught_up);
           const bool tries_again =

@@ -16,11 +16,13 @@ namespace cairn::server {
 class Publisher : public ServicePart {
  public:
   Publisher(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, const SecretMarks& marks,
-            CheckQueue& checks, Drafts& drafts, Rollouts& rollouts, MetricQueries& metrics)
+            ProtectionChecks& protections, CheckQueue& checks, Drafts& drafts, Rollouts& rollouts,
+            MetricQueries& metrics)
       : store_(store),
         rights_(rights),
         secrets_(secrets),
         marks_(marks),
+        protections_(protections),
         checks_(checks),
         drafts_(drafts),
         rollouts_(rollouts),
@@ -57,6 +59,7 @@ class Publisher : public ServicePart {
   ConfigRights& rights_;
   const Secrets& secrets_;
   const SecretMarks& marks_;
+  ProtectionChecks& protections_;
   CheckQueue& checks_;
   Drafts& drafts_;
   Rollouts& rollouts_;

@@ -264,6 +264,9 @@ void ConfigReads::Describe(const Caller& caller, const v1::DescribeConfigRequest
         if (name_space.rolling_out()) {
           *response->mutable_rollout() = rollouts_.Shown(name_space.name, name_space.head, caller, reveal);
         }
+        if (const ProtectionFacts facts = protections_.FactsFor(caller, name_space.name);
+            !facts.covers.empty())
+          *response->mutable_demands() = DemandsOf(facts);
         for (const std::string& child : store_.catalog().ChildrenOf(name_space.name)) {
           if (visible.Config(child)) response->add_children(child);
         }

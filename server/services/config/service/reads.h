@@ -16,14 +16,16 @@ namespace cairn::server {
 class ConfigReads : public ServicePart {
  public:
   ConfigReads(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigViews& views,
-              ConfigWatches& watches, ConfigClients& clients, Rollouts& rollouts)
+              ConfigWatches& watches, ConfigClients& clients, Rollouts& rollouts,
+              ProtectionChecks& protections)
       : store_(store),
         rights_(rights),
         secrets_(secrets),
         views_(views),
         watches_(watches),
         clients_(clients),
-        rollouts_(rollouts) {}
+        rollouts_(rollouts),
+        protections_(protections) {}
 
   uint64_t gets() const { return gets_; }
 
@@ -67,6 +69,7 @@ class ConfigReads : public ServicePart {
   ConfigWatches& watches_;
   ConfigClients& clients_;
   Rollouts& rollouts_;
+  ProtectionChecks& protections_;
   uint64_t gets_ = 0;
 };
 

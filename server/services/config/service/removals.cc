@@ -29,11 +29,21 @@ absl::Status WithChildren(const ConfigCatalog& catalog, const std::string& name,
                                                   absl::StrJoin(children, ", "), more ? ", …" : ""));
 }
 
+bool KeepsLess(const internal::ConfigHead& head, const v1::ConfigRetention& wanted) {
+  internal::ConfigHead next;
+  *next.mutable_retention() = wanted;
+  const v1::ConfigRetention before = ShownRetention(head), after = ShownRetention(next);
+  return after.releases() < before.releases() ||
+         (after.max_age_s() != 0 && (before.max_age_s() == 0 || after.max_age_s() < before.max_age_s()));
+}
+
 }  // namespace
 
-ConfigRemovals::ConfigRemovals(ConfigStore& store, ConfigRights& rights, OnConfigDeleted on_deleted)
+ConfigRemovals::ConfigRemovals(ConfigStore& store, ConfigRights& rights, ProtectionChecks& protections,
+                               OnConfigDeleted on_deleted)
     : store_(store),
       rights_(rights),
+      protections_(protections),
       on_deleted_(std::move(on_deleted)),
       sweeper_(store.kernel(), store.catalog(), std::bind_front(&ConfigStore::ProposeUnwaited, &store)) {}
 
@@ -50,47 +60,77 @@ void ConfigRemovals::SetRetention(const Caller& caller, const v1::SetRetentionRe
                                                      " is out of range: use at most ",
                                                      config_limits::kMaxAgeS, ", or 0 for no limit"));
   }
+  if (status.ok()) status = CheckEmergencyReason(request.has_emergency(), request.emergency());
   if (!status.ok()) return done(status);
-  ConfigCommand command;
-  command.set_namespace_(request.namespace_());
-  *command.mutable_set_retention() = request.retention();
-  store_.Propose(caller, std::move(command),
-                 [this, done = std::move(done)](auto result, Revision revision) mutable {
-                   if (!result.ok()) return done(result.status());
-                   v1::SetRetentionResponse response;
-                   *response.mutable_header() = store_.Header(revision);
-                   *response.mutable_retention() = ShownRetention(result->head());
-                   done(std::move(response));
-                 });
+  const auto plan = [this, caller, request]() -> absl::StatusOr<ConfigCommand> {
+    const std::string& name = request.namespace_();
+    ConfigCommand command;
+    command.set_namespace_(name);
+    *command.mutable_set_retention() = request.retention();
+    const ProtectedChange change{
+        .kind = ProtectedChange::Kind::kShorterHistory,
+        .emergency = request.emergency(),
+        .keeps_values = store_.catalog().Find(name) == nullptr ||
+                        !KeepsLess(store_.catalog().HeadOf(name), request.retention())};
+    absl::Status cleared =
+        protections_.Clear(protections_.FactsFor(caller, name), "", change, command.mutable_clearance());
+    if (!cleared.ok()) return cleared;
+    return command;
+  };
+  protections_.PlanAndPropose(caller, internal::CONFIG_APPROVE, request.namespace_(), plan,
+                              [this, done = std::move(done)](auto result, Revision revision) mutable {
+                                if (!result.ok()) return done(result.status());
+                                v1::SetRetentionResponse response;
+                                *response.mutable_header() = store_.Header(revision);
+                                *response.mutable_retention() = ShownRetention(result->head());
+                                done(std::move(response));
+                              });
 }
 
 void ConfigRemovals::Delete(const Caller& caller, const v1::DeleteConfigRequest& request,
                             Done<v1::DeleteConfigResponse> done) {
   absl::Status status = store_.CheckServing(request.namespace_());
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (status.ok()) status = CheckEmergencyReason(request.has_emergency(), request.emergency());
   if (!status.ok()) return done(status);
-  ConfigCommand command;
-  command.set_namespace_(request.namespace_());
-  internal::ConfigDeletion* deletion = command.mutable_delete_namespace();
-  if (request.has_base()) deletion->set_base(request.base());
   const std::string author = rights_.AuthorOf(caller, request.author());
-  deletion->set_author(author);
-  deletion->set_abort_rollout(request.abort_rollout());
-  store_.Propose(caller, std::move(command),
-                 [this, caller, name = request.namespace_(), author, done = std::move(done)](
-                     auto result, Revision revision) mutable {
-                   if (result.status() == ConfigStatus(name, ClientError::kConfigHasChildren)) {
-                     return done(WithChildren(store_.catalog(), name,
-                                              store_.kernel().VisibleTo(caller, internal::CONFIG_READ),
-                                              result.status()));
-                   }
-                   if (!result.ok()) return done(result.status());
-                   if (on_deleted_) on_deleted_({name, result->release().number(), author});
-                   v1::DeleteConfigResponse response;
-                   *response.mutable_header() = store_.Header(revision);
-                   response.set_was(result->release().number());
-                   done(std::move(response));
-                 });
+  const auto plan = [this, caller, request, author]() -> absl::StatusOr<ConfigCommand> {
+    const std::string& name = request.namespace_();
+    ConfigCommand command;
+    command.set_namespace_(name);
+    internal::ConfigDeletion* deletion = command.mutable_delete_namespace();
+    if (request.has_base()) deletion->set_base(request.base());
+    deletion->set_author(author);
+    deletion->set_abort_rollout(request.abort_rollout());
+    ProtectionFacts facts = protections_.FactsFor(caller, name);
+    const ProtectedChange change{.kind = ProtectedChange::Kind::kDeletion,
+                                 .emergency = request.emergency(),
+                                 .keeps_values = store_.catalog().HeadOf(name).current() == 0};
+    // The log must refuse this deletion if a first release overtakes it.
+    if (!facts.covers.empty() && change.keeps_values) {
+      if (deletion->base() != 0) return ConfigStatus(name, ClientError::kConfigConflict);
+      deletion->set_base(0);
+    }
+    absl::Status cleared = protections_.Clear(std::move(facts), author, change, command.mutable_clearance());
+    if (!cleared.ok()) return cleared;
+    return command;
+  };
+  protections_.PlanAndPropose(
+      caller, internal::CONFIG_APPROVE, request.namespace_(), plan,
+      [this, caller, name = request.namespace_(), author, done = std::move(done)](auto result,
+                                                                                  Revision revision) mutable {
+        if (result.status() == ConfigStatus(name, ClientError::kConfigHasChildren)) {
+          return done(WithChildren(store_.catalog(), name,
+                                   store_.kernel().VisibleTo(caller, internal::CONFIG_READ),
+                                   result.status()));
+        }
+        if (!result.ok()) return done(result.status());
+        if (on_deleted_) on_deleted_({name, result->release().number(), author});
+        v1::DeleteConfigResponse response;
+        *response.mutable_header() = store_.Header(revision);
+        response.set_was(result->release().number());
+        done(std::move(response));
+      });
 }
 
 }  // namespace cairn::server

@@ -7,7 +7,7 @@
 #include <functional>
 #include <string>
 
-#include "server/services/config/service/rights.h"
+#include "server/services/config/service/protection_checks.h"
 #include "server/services/config/sweeper.h"
 
 namespace cairn::server {
@@ -22,7 +22,8 @@ using OnConfigDeleted = std::function<void(const ConfigDeleted& deleted)>;
 
 class ConfigRemovals : public ServicePart {
  public:
-  ConfigRemovals(ConfigStore& store, ConfigRights& rights, OnConfigDeleted on_deleted);
+  ConfigRemovals(ConfigStore& store, ConfigRights& rights, ProtectionChecks& protections,
+                 OnConfigDeleted on_deleted);
 
   Sweeper& sweeper() { return sweeper_; }
   void SetRetention(const Caller& caller, const v1::SetRetentionRequest& request,
@@ -33,6 +34,7 @@ class ConfigRemovals : public ServicePart {
  private:
   ConfigStore& store_;
   ConfigRights& rights_;
+  ProtectionChecks& protections_;
   const OnConfigDeleted on_deleted_;
   Sweeper sweeper_;
 };

@@ -136,4 +136,19 @@ std::string ConfigRights::AuthorOf(const Caller& caller, const std::string& sent
   return std::string(caller.user()) + " (" + jwt->subject + name + ")";
 }
 
+internal::ConfigPerson ConfigRights::PersonOf(const Caller& caller) const {
+  internal::ConfigPerson person;
+  if (!IsAuthor(caller)) return person;
+  person.set_user(std::string(caller.user()));
+  person.set_shown(AuthorOf(caller, ""));
+  // One provider can be registered twice, for the console and for the command line. So its URL counts.
+  const JwtLogin* jwt = caller.jwt();
+  const internal::IssuerRecord* issuer =
+      jwt == nullptr ? nullptr : store_.kernel().rights().table().FindIssuer(jwt->issuer);
+  if (issuer == nullptr || jwt->subject.empty()) return person;
+  person.set_issuer_url(issuer->url());
+  person.set_subject(jwt->subject);
+  return person;
+}
+
 }  // namespace cairn::server

@@ -43,6 +43,8 @@ class ConfigRights : public ServicePart {
   // True if the caller's user replaces the author that the client sent.
   bool IsAuthor(const Caller& caller) const;
   std::string AuthorOf(const Caller& caller, const std::string& sent) const;
+  // Empty for a caller without a login.
+  internal::ConfigPerson PersonOf(const Caller& caller) const;
 
  private:
   // MemberKernel::CatchUp(), for an answer that shows less without a right. `done` is as in Authorize().

@@ -100,10 +100,12 @@ absl::Status CheckMove(const ConfigNamespace& name_space, internal::ConfigRollou
 }  // namespace
 
 Rollouts::Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets,
-                   RolloutDesk::Clients clients, MemberQueries& queries, RolloutDesk::Sources sources)
+                   ProtectionChecks& protections, RolloutDesk::Clients clients, MemberQueries& queries,
+                   RolloutDesk::Sources sources)
     : store_(store),
       rights_(rights),
       secrets_(secrets),
+      protections_(protections),
       clients_(clients),
       queries_(queries),
       desk_(store.kernel(), store.catalog(), clients, std::move(sources),
@@ -127,7 +129,8 @@ void Rollouts::PromoteRollout(const Caller& caller, const v1::PromoteRolloutRequ
   move.set_id(request.id());
   move.set_author(request.author());
   MoveRollout(caller, request.namespace_(), std::move(move),
-              {request.has_step() ? std::optional(request.step()) : std::nullopt, request.force()},
+              {request.has_step() ? std::optional(request.step()) : std::nullopt, request.force(),
+               request.has_emergency() ? std::optional(request.emergency()) : std::nullopt},
               std::move(done));
 }
 
@@ -154,33 +157,64 @@ void Rollouts::MoveRollout(const Caller& caller, const std::string& name, intern
                            MoveTerms terms, Done<v1::GetRolloutResponse> done) {
   absl::Status status = CheckConfigText("author", move.author(), config_limits::kAuthorBytes);
   if (status.ok()) status = CheckConfigText("reason", move.reason(), config_limits::kReasonBytes);
+  if (status.ok()) status = CheckEmergencyReason(terms.emergency.has_value(), terms.emergency.value_or(""));
   if (status.ok()) status = CheckConfigNamespace(name);
   if (!status.ok()) return done(status);
-  // Which rollout is under way, and in which step: a promotion is of what the caller could see.
-  rights_.CheckedBarrier(
-      caller, internal::CONFIG_ROLLOUT, name, {},
-      [caller, this, name, terms, move = std::move(move), done = std::move(done)](auto header) mutable {
-        if (!header.ok()) return done(header.status());
-        const ConfigNamespace* name_space = store_.catalog().Find(name);
-        if (name_space == nullptr) return done(ConfigStatus(name, ClientError::kConfigNotFound));
-        if (!name_space->rolling_out()) return done(ConfigStatus(name, ClientError::kConfigNoRollout));
-        if (absl::Status fits = CheckMove(*name_space, move.kind(), terms); !fits.ok())
-          return done(ConfigStatus(name, fits));
-        if (move.id() == 0) move.set_id(name_space->head.rollout().id());
-        move.set_step(name_space->head.rollout().step());
-        move.set_author(rights_.AuthorOf(caller, move.author()));
-        ConfigCommand command;
-        command.set_namespace_(name);
-        *command.mutable_move_rollout() = std::move(move);
-        store_.Propose(caller, std::move(command),
-                       [this, caller, name, done = std::move(done)](auto result, Revision revision) mutable {
-                         if (!result.ok()) return done(result.status());
-                         v1::GetRolloutResponse response;
-                         *response.mutable_header() = store_.Header(revision);
-                         *response.mutable_rollout() = Shown(name, result->head(), caller);
-                         done(std::move(response));
-                       });
+  move.set_author(rights_.AuthorOf(caller, move.author()));
+  // Which rollout is under way, and in which step: a promotion is of what the caller could see. A further
+  // attempt therefore keeps both.
+  auto plan = [this, caller, name, terms = std::move(terms), move = std::move(move),
+               is_first_attempt = true]() mutable -> absl::StatusOr<ConfigCommand> {
+    const ConfigNamespace* name_space = store_.catalog().Find(name);
+    if (name_space == nullptr) return ConfigStatus(name, ClientError::kConfigNotFound);
+    if (!name_space->rolling_out()) return ConfigStatus(name, ClientError::kConfigNoRollout);
+    if (absl::Status fits = CheckMove(*name_space, move.kind(), terms); !fits.ok())
+      return ConfigStatus(name, fits);
+    if (move.id() == 0) move.set_id(name_space->head.rollout().id());
+    if (std::exchange(is_first_attempt, false)) move.set_step(name_space->head.rollout().step());
+    if (move.id() != name_space->head.rollout().id())
+      return ConfigStatus(name, ClientError::kConfigNoRollout);
+    ConfigCommand command;
+    command.set_namespace_(name);
+    *command.mutable_move_rollout() = move;
+    if (move.kind() != internal::ConfigRolloutMove::PROMOTE &&
+        move.kind() != internal::ConfigRolloutMove::COMPLETE)
+      return command;
+    if (absl::Status cleared = ClearPromotion(caller, *name_space, terms, &command); !cleared.ok())
+      return cleared;
+    return command;
+  };
+  protections_.PlanAndPropose(
+      caller, internal::CONFIG_ROLLOUT, name, std::move(plan),
+      [this, caller, name, done = std::move(done)](auto result, Revision revision) mutable {
+        if (!result.ok()) return done(result.status());
+        v1::GetRolloutResponse response;
+        *response.mutable_header() = store_.Header(revision);
+        *response.mutable_rollout() = Shown(name, result->head(), caller);
+        done(std::move(response));
       });
+}
+
+absl::Status Rollouts::ClearPromotion(const Caller& caller, const ConfigNamespace& name_space,
+                                      const MoveTerms& terms, ConfigCommand* command) {
+  const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
+  ProtectionFacts facts = protections_.FactsFor(caller, name_space.name);
+  ProtectedChange change{.kind = ProtectedChange::Kind::kPromotion,
+                         .emergency = terms.emergency.value_or(""),
+                         .rollout_age = absl::Milliseconds(store_.WallClockMs() - rollout.time_ms())};
+  const auto content = [&](uint64_t number) {
+    return facts.covers.empty() || number == 0 ? nullptr
+                                               : store_.releases().WithSchema({name_space.name, number});
+  };
+  const auto base = content(rollout.base()), target = content(rollout.target());
+  const Candidate before = CandidateOf(base.get()), after = CandidateOf(target.get());
+  if (target != nullptr) {
+    protections_.CompareWithHistory(caller, name_space.name, before, after, &change);
+    // Whoever has begun the rollout may have had the right to compare secrets, which this caller lacks.
+    if (target->record->undo()) change.find_undo = [] { return Undo{.fits = true}; };
+  }
+  return protections_.Clear(std::move(facts), command->move_rollout().author(), change,
+                            command->mutable_clearance());
 }
 
 void Rollouts::CheckPlanInCluster(const Caller& caller, const std::string& name, const v1::RolloutPlan& plan,

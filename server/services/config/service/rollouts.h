@@ -9,7 +9,7 @@
 
 #include "server/core/kernel/member_queries.h"
 #include "server/services/config/rollout/desk.h"
-#include "server/services/config/service/rights.h"
+#include "server/services/config/service/protection_checks.h"
 
 namespace cairn::server {
 
@@ -17,12 +17,13 @@ namespace cairn::server {
 struct MoveTerms {
   std::optional<uint32_t> from_step;
   bool force = false;
+  std::optional<std::string> emergency;
 };
 
 class Rollouts : public ServicePart {
  public:
-  Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, RolloutDesk::Clients clients,
-           MemberQueries& queries, RolloutDesk::Sources sources);
+  Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ProtectionChecks& protections,
+           RolloutDesk::Clients clients, MemberQueries& queries, RolloutDesk::Sources sources);
 
   void Stop() {
     queries_.SetHandler(QueryKind::kConfigHasInstance, nullptr);
@@ -49,6 +50,8 @@ class Rollouts : public ServicePart {
  private:
   void MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
                    MoveTerms terms, Done<v1::GetRolloutResponse> done);
+  absl::Status ClearPromotion(const Caller& caller, const ConfigNamespace& name_space, const MoveTerms& terms,
+                              internal::ConfigCommand* command);
   void CheckClients(const v1::Rollout& asked, Done<std::string> done);
   std::string AnswerFetchers(std::string_view question) const;
   std::string AnswerHasInstance(std::string_view question) const;
@@ -56,6 +59,7 @@ class Rollouts : public ServicePart {
   ConfigStore& store_;
   ConfigRights& rights_;
   const Secrets& secrets_;
+  ProtectionChecks& protections_;
   const RolloutDesk::Clients clients_;
   MemberQueries& queries_;
   RolloutDesk desk_;

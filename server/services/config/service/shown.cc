@@ -86,6 +86,9 @@ v1::ConfigRelease ShownRelease(Releases& releases, const std::string& name, cons
   shown.set_schema(releases.SchemaOf(name, record));
   shown.set_restored(record.restored());
   shown.set_forced(record.forced());
+  *shown.mutable_editors() = record.editors();
+  if (record.undo()) shown.set_undo(true);
+  if (!record.emergency().empty()) shown.set_emergency(record.emergency());
   if (record.number() == head.current()) {
     shown.set_state(v1::RELEASE_STATE_CURRENT);
   } else if (record.aborted()) {
@@ -157,6 +160,7 @@ v1::ConfigDraft ShownDraft(const std::string& name, const std::string& draft,
   shown.set_revision(revision.value());
   shown.set_edits(record.edits());
   shown.set_bytes(record.bytes());
+  for (const internal::ConfigPerson& editor : record.editors().persons()) shown.add_editors(editor.shown());
   return shown;
 }
 

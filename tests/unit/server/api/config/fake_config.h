@@ -138,6 +138,22 @@ class FakeConfig final : public Config {
                Done<cairn::v1::ListConfigClientsResponse> done) override {
     Answer(request, std::move(done));
   }
+  void Protect(const Caller&, cairn::v1::ProtectRequest request,
+               Done<cairn::v1::ProtectResponse> done) override {
+    Answer(request, std::move(done));
+  }
+  void Unprotect(const Caller&, cairn::v1::UnprotectRequest request,
+                 Done<cairn::v1::UnprotectResponse> done) override {
+    Answer(request, std::move(done));
+  }
+  void ListProtections(const Caller&, cairn::v1::ListProtectionsRequest request,
+                       Done<cairn::v1::ListProtectionsResponse> done) override {
+    Answer(request, std::move(done));
+  }
+  void ListWaitingDrafts(const Caller&, cairn::v1::ListWaitingDraftsRequest request,
+                         Done<cairn::v1::ListWaitingDraftsResponse> done) override {
+    Answer(request, std::move(done));
+  }
   void NoteFetch(const ConfigFetch&) override {}
   ConfigHealth health() const override { return {}; }
 

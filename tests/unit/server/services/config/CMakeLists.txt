@@ -13,6 +13,7 @@ cairn_test(config_service_test
     config_watches_test.cc
     dry_run_test.cc
     prometheus_answer_test.cc
+    protection_test.cc
     rollout_canaries_test.cc
     rollout_clock_test.cc
     rollout_fetchers_test.cc

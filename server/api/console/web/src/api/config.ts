@@ -31,15 +31,34 @@ export interface Release {
   bytes: string;
   restored: string;
   state: string;
+  editors?: string[];
+  undo?: boolean;
+  emergency?: string;
 }
 
 export interface Draft {
+  namespace: string;
   draft: string;
   base: string;
   author: string;
   timeMs: string;
   revision: string;
   edits: number;
+  editors?: string[];
+}
+
+/** What the protections of a namespace demand of this user's next release. */
+export interface Demands {
+  protections: string[];
+  review: boolean;
+  minBakeS: number;
+}
+
+export interface DraftDetails {
+  draft: Draft;
+  edit: { parents?: { parents: Release["parents"] }; schema?: string };
+  demands?: Demands;
+  reviewObstacle?: string;
 }
 
 /** What a page showed when the user began to edit. */
@@ -166,6 +185,8 @@ export interface Description {
   current?: Release;
   drafts: Draft[];
   rollout?: Rollout;
+  children: string[];
+  demands?: Demands;
 }
 
 export function config<T = unknown>(method: string, request: object): Promise<T> {

@@ -1,21 +1,23 @@
 // One configuration: its items with their origins, its drafts and its history.
 import { useState } from "preact/hooks";
-import { AUTHOR, config, type Description, diffOf, findItems, type Item, type Release, type Seen } from "../api/config";
+import { config, type Description, diffOf, findItems, type Item, type Release, type Seen } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
 import { useMay } from "../api/rights";
 import { cairn } from "../command";
 import { lastWord, plural, time } from "../format";
-import { go, href, hrefWith, offsetOf, type Params } from "../route";
+import { href, hrefWith, offsetOf, type Params } from "../route";
 import { Action } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
 import { type Column, OffsetPager, PAGE_ROWS, Pager, Table } from "../ui/table";
 import { RestartWarning } from "./config_client_list";
 import { Clients, clientsVerdict, Rejections, RevealReasons } from "./config_clients";
+import { DeleteAction } from "./config_delete";
 import { ExportAction, ImportAction } from "./config_files";
-import { configCrumbs, DRAFT, endRollout, MASK, SetItemAction, valueLine } from "./config_parts";
+import { configCrumbs, DRAFT, MASK, SetItemAction, valueLine } from "./config_parts";
 import { RollbackAction } from "./config_rollback";
 import { editItem } from "./draft_edits";
+import { authorsText, demandsText, ExemptionMark } from "./protection";
 
 const HISTORY_ROWS = 10;
 
@@ -149,27 +151,33 @@ function History({ summary, before }: { summary: Description["summary"]; before?
       {({ releases, more }) => (
         <>
           <ul class="list past">
-            {releases.map(({ number, base, state, comment, author, timeMs, restored }) => (
-              <li key={number}>
-                <div>
-                  <a href={href("diff", { namespace, from: base, to: number })}>Release {number}</a>{" "}
-                  {state === "RELEASE_STATE_CURRENT" && (
-                    <State tone={clients?.rejected ? "critical" : "passing"}>
-                      {clients?.rejected ? "current, rejected" : "current"}
-                    </State>
+            {releases.map((release) => {
+              const { number, base, state, comment, timeMs, restored } = release;
+              return (
+                <li key={number}>
+                  <div>
+                    <a href={href("diff", { namespace, from: base, to: number })}>Release {number}</a>{" "}
+                    {state === "RELEASE_STATE_CURRENT" && (
+                      <State tone={clients?.rejected ? "critical" : "passing"}>
+                        {clients?.rejected ? "current, rejected" : "current"}
+                      </State>
+                    )}
+                    {state === "RELEASE_STATE_ROLLING_OUT" && <State tone="moving">rolling out</State>}
+                    {state === "RELEASE_STATE_ABORTED" && <State tone="lost">aborted</State>}{" "}
+                    <ExemptionMark {...release} />
+                    <p>{comment}</p>
+                    <small class="dim">
+                      {[authorsText(release), time(timeMs), restored !== "0" && `restores release ${restored}`]
+                        .filter(Boolean)
+                        .join(", ")}
+                    </small>
+                  </div>
+                  {state === "RELEASE_STATE_PAST" && (
+                    <RollbackAction namespace={namespace} to={number} base={current} />
                   )}
-                  {state === "RELEASE_STATE_ROLLING_OUT" && <State tone="moving">rolling out</State>}
-                  {state === "RELEASE_STATE_ABORTED" && <State tone="lost">aborted</State>}
-                  <p>{comment}</p>
-                  <small class="dim">
-                    {[author, time(timeMs), restored !== "0" && `restores release ${restored}`]
-                      .filter(Boolean)
-                      .join(", ")}
-                  </small>
-                </div>
-                {state === "RELEASE_STATE_PAST" && <RollbackAction namespace={namespace} to={number} base={current} />}
-              </li>
-            ))}
+                </li>
+              );
+            })}
           </ul>
           <Pager next={more ? releases.at(-1)?.number : undefined} />
         </>
@@ -198,32 +206,13 @@ function Drafts({ namespace, drafts }: { namespace: string; drafts: Description[
   );
 }
 
-function DeleteAction({ namespace, base }: { namespace: string; base: string }) {
-  return (
-    <Action
-      label="Delete"
-      needs={[{ config: "approve", namespace }]}
-      title={`Delete ${namespace}?`}
-      text="All releases and drafts are deleted. Clients lose their items at once."
-      fields={{ abort: endRollout(namespace) }}
-      confirm={namespace}
-      command={({ abort }) => cairn("config delete", [namespace], { base, "abort-rollout": Boolean(abort) })}
-      run={async ({ abort }) => {
-        await config("delete", { namespace, base, abortRollout: Boolean(abort), author: AUTHOR });
-        go(href("configs"));
-        return `${namespace} is deleted.`;
-      }}
-    />
-  );
-}
-
 export function ConfigPage({ params }: { params: Params }) {
   const { namespace = "", filter = "", show, item: selected, after } = params;
   const revealReasons = params.reasons === "shown";
   const query = useQuery([namespace, revealReasons], () =>
     config<Description>("describe", { namespace, countClients: true, revealReasons }),
   );
-  const { summary, current, rollout } = query.data ?? {};
+  const { summary, current, rollout, demands } = query.data ?? {};
   const inherited = show ? show !== "own" : undefined;
   const search = { namespace, search: filter, inherited, offset: offsetOf("afterSecond"), limit: PAGE_ROWS };
   const page = useQuery([search], () => findItems(search));
@@ -245,6 +234,7 @@ export function ConfigPage({ params }: { params: Params }) {
           </State>
         </a>
       )}
+      {demands && <span>{demandsText(demands)}</span>}
       {current?.parents.map((parent) => (
         <span key={parent.namespace}>
           inherits from <a href={href("config", { namespace: parent.namespace })}>{parent.namespace}</a>

@@ -5,6 +5,7 @@ import { Action, type ActionSpec } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
 import { Warning } from "../ui/parts";
 import { COMMENT, endRollout } from "./config_parts";
+import { emergencyFields } from "./protection";
 
 interface Rollback {
   namespace: string;
@@ -21,7 +22,7 @@ interface Published {
 const replacesSecret = ({ before, after }: Diff["items"][number]) => before?.secret || after?.secret;
 
 async function rollbackDialog({ namespace, to, base }: Rollback): Promise<Partial<ActionSpec>> {
-  const diff = await diffOf({ namespace, from: base, to });
+  const [diff, emergency] = await Promise.all([diffOf({ namespace, from: base, to }), emergencyFields(namespace)]);
   const secrets = diff.items.filter(replacesSecret).map((change) => change.key);
   const keep = { label: "Keep the current values of secrets", type: "checkbox", initial: "on" } as const;
   return {
@@ -37,7 +38,12 @@ async function rollbackDialog({ namespace, to, base }: Rollback): Promise<Partia
         <ConfigDiff diff={diff} />
       </>
     ),
-    fields: { ...((secrets.length > 0 || diff.more) && { keep }), comment: COMMENT, abort: endRollout(namespace) },
+    fields: {
+      ...((secrets.length > 0 || diff.more) && { keep }),
+      comment: COMMENT,
+      abort: endRollout(namespace),
+      ...emergency,
+    },
   };
 }
 
@@ -50,18 +56,19 @@ export function RollbackAction({ namespace, to, base }: Rollback) {
       title={`Roll back to release ${to}?`}
       prepare={() => rollbackDialog({ namespace, to, base })}
       confirm={namespace}
-      command={({ comment, abort, keep }) =>
+      command={({ comment, abort, keep, emergency }) =>
         cairn("config rollback", [namespace, to], {
           base,
           comment,
           "abort-rollout": Boolean(abort),
           "keep-secrets": Boolean(keep),
           "restore-secrets": keep === "",
+          emergency,
         })
       }
-      run={async ({ comment, abort, keep }) => {
+      run={async ({ comment, abort, keep, emergency }) => {
         const choices = { comment, abortRollout: Boolean(abort), keepSecrets: keep ? true : undefined };
-        const request = { namespace, to, base, ...choices, author: AUTHOR };
+        const request = { namespace, to, base, ...choices, emergency: emergency || undefined, author: AUTHOR };
         const { release, warnings, unchanged } = await config<Published>("rollback", request);
         if (unchanged && keep) throw new Error("Only secrets differ, so nothing is published while you keep them.");
         const kept = keep ? ", with the current secrets" : "";

@@ -5,6 +5,7 @@ import {
   type Description,
   type Diff,
   type Draft,
+  type DraftDetails,
   diffOf,
   ifFound,
   type Release,
@@ -22,6 +23,7 @@ import { Head, Loaded, Section, State, Warning } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 import { COMMENT, configCrumbs, endRollout, SetItemAction } from "./config_parts";
 import { Rebase } from "./draft_rebase";
+import { demandsText, emergencyField } from "./protection";
 import { parseStep } from "./rollout_steps";
 
 interface Target {
@@ -43,7 +45,39 @@ async function publish(target: Target, revision: string, request: object): Promi
   return answer.unchanged ? "The draft changes nothing." : `Release ${answer.release.number} is published.`;
 }
 
-function PublishActions({ revision, ...target }: Target & { revision: string }) {
+/** With `isEmergency`, the dialog asks for the reason that overrides a protection. */
+function PublishAction({ revision, isEmergency, ...target }: Target & { revision: string; isEmergency: boolean }) {
+  const { namespace, draft } = target;
+  return (
+    <Action<string>
+      label={isEmergency ? "Publish in an emergency" : "Publish"}
+      needs={[{ config: "publish", namespace }, ...(isEmergency ? [{ config: "approve", namespace } as const] : [])]}
+      look={isEmergency ? undefined : "main"}
+      title={`Publish the draft “${draft}”`}
+      text="All clients get the new release at once."
+      fields={{
+        ...(isEmergency && { emergency: { ...emergencyField(namespace), required: true } }),
+        comment: COMMENT,
+        abort: endRollout(namespace),
+      }}
+      command={({ comment, abort, emergency }) =>
+        cairn("config publish", [namespace, draft], {
+          "draft-revision": revision,
+          comment,
+          "abort-rollout": Boolean(abort),
+          emergency,
+        })
+      }
+      run={async ({ comment, abort, emergency }) => {
+        const message = await publish(target, revision, { comment, abortRollout: Boolean(abort), emergency });
+        go(href("config", { namespace }));
+        return message;
+      }}
+    />
+  );
+}
+
+function RolloutAction({ revision, minBakeS, ...target }: Target & { revision: string; minBakeS: number }) {
   const { namespace, draft } = target;
   const lines = (text: string) =>
     text
@@ -51,94 +85,78 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
       .map((line) => line.trim())
       .filter(Boolean);
   return (
-    <div class="acts">
-      <Action
-        label="Publish"
-        needs={[{ config: "publish", namespace }]}
-        look="main"
-        title={`Publish the draft “${draft}”`}
-        text="All clients get the new release at once."
-        fields={{ comment: COMMENT, abort: endRollout(namespace) }}
-        command={({ comment, abort }) =>
-          cairn("config publish", [namespace, draft], {
-            "draft-revision": revision,
-            comment,
-            "abort-rollout": Boolean(abort),
-          })
-        }
-        run={async ({ comment, abort }) => {
-          const message = await publish(target, revision, { comment, abortRollout: Boolean(abort) });
-          go(href("config", { namespace }));
-          return message;
-        }}
-      />
-      <Action
-        label="Roll out in steps"
-        needs={[
-          { config: "publish", namespace },
-          { config: "rollout", namespace },
-        ]}
-        title={`Roll out the draft “${draft}”`}
-        fields={{
-          steps: {
-            label: "Steps",
-            type: "lines",
-            initial: "10%\n50%",
-            required: true,
-            hint: "One step a line: label:KEY=VALUE, zone:ZONE, cidr:NETWORK or 10%. A comma means “and”, and | means “or”. Of several zones, networks or values of one label, one is enough.",
-          },
-          rejected: {
-            label: "Rejections allowed",
-            type: "number",
-            initial: "0",
-            hint: "One more aborts the rollout. Empty means no limit, or 0 if the steps have minutes.",
-          },
-          minutes: {
-            label: "Minutes for each step",
-            type: "number",
-            initial: "10",
-            hint: "The rollout advances while its clients are well, and aborts when over 10 % keep crashing. Empty: you promote each step, and crashes abort nothing.",
-          },
-          service: {
-            label: "Service",
-            hint: "The rollout aborts when more than 10 % of its instances stay critical. Their ids must be the clients' ids.",
-          },
-          comment: COMMENT,
-          abort: endRollout(namespace),
-        }}
-        command={({ steps, rejected, minutes, service, comment, abort }) =>
-          cairn("config rollout start", [namespace, draft], {
-            "draft-revision": revision,
-            step: lines(steps).map((step) => step.replace(/\s*([,|])\s*/g, "$1")),
-            "max-rejected": rejected,
-            bake: minutes && `${minutes}m`,
-            service,
-            comment,
-            "abort-rollout": Boolean(abort),
-          })
-        }
-        run={async ({ steps, rejected, minutes, service, comment, abort }) => {
-          const bakeS = minutes ? Math.round(60 * Number(minutes)) : undefined;
-          if (bakeS !== undefined && !(bakeS > 0)) throw new Error("A step needs more than 0 minutes.");
-          const guard = { maxRejected: rejected ? Number(rejected) : undefined, service: service || undefined };
-          const rollout = {
-            steps: lines(steps).map(parseStep),
-            guard: rejected || service ? guard : undefined,
-            bakeS,
-          };
-          const message = await publish(target, revision, { comment, rollout, abortRollout: Boolean(abort) });
-          go(href("rollout", { namespace }));
-          return message;
-        }}
-      />
-    </div>
+    <Action
+      label="Roll out in steps"
+      look={minBakeS ? "main" : undefined}
+      needs={[
+        { config: "publish", namespace },
+        { config: "rollout", namespace },
+      ]}
+      title={`Roll out the draft “${draft}”`}
+      fields={{
+        steps: {
+          label: "Steps",
+          type: "lines",
+          initial: "10%\n50%",
+          required: true,
+          hint: "One step a line: label:KEY=VALUE, zone:ZONE, cidr:NETWORK or 10%. A comma means “and”, and | means “or”. Of several zones, networks or values of one label, one is enough.",
+        },
+        rejected: {
+          label: "Rejections allowed",
+          type: "number",
+          initial: "0",
+          hint: "One more aborts the rollout. Empty means no limit, or 0 if the steps have minutes.",
+        },
+        minutes: {
+          label: "Minutes for each step",
+          type: "number",
+          initial: String(Math.max(10, Math.ceil(minBakeS / 60))),
+          hint: "The rollout advances while its clients are well, and aborts when over 10 % keep crashing. Empty: you promote each step, and crashes abort nothing.",
+        },
+        service: {
+          label: "Service",
+          hint: "The rollout aborts when more than 10 % of its instances stay critical. Their ids must be the clients' ids.",
+        },
+        comment: COMMENT,
+        abort: endRollout(namespace),
+      }}
+      command={({ steps, rejected, minutes, service, comment, abort }) =>
+        cairn("config rollout start", [namespace, draft], {
+          "draft-revision": revision,
+          step: lines(steps).map((step) => step.replace(/\s*([,|])\s*/g, "$1")),
+          "max-rejected": rejected,
+          bake: minutes && `${minutes}m`,
+          service,
+          comment,
+          "abort-rollout": Boolean(abort),
+        })
+      }
+      run={async ({ steps, rejected, minutes, service, comment, abort }) => {
+        const bakeS = minutes ? Math.round(60 * Number(minutes)) : undefined;
+        if (bakeS !== undefined && !(bakeS > 0)) throw new Error("A step needs more than 0 minutes.");
+        const guard = { maxRejected: rejected ? Number(rejected) : undefined, service: service || undefined };
+        const rollout = {
+          steps: lines(steps).map(parseStep),
+          guard: rejected || service ? guard : undefined,
+          bakeS,
+        };
+        const message = await publish(target, revision, { comment, rollout, abortRollout: Boolean(abort) });
+        go(href("rollout", { namespace }));
+        return message;
+      }}
+    />
   );
 }
 
 /** Asks the member for a dry run whenever the draft or the current release changes. */
-function Validation({ version, ...target }: Target & { version: string }) {
+function Validation({ version, details, ...target }: Target & { version: string; details: DraftDetails }) {
   const abortRollout = useMay()({ config: "rollout", namespace: target.namespace });
-  const request = { ...target, ...WITHHOLD, dryRun: true, abortRollout };
+  const { demands, draft, reviewObstacle } = details;
+  const terms = demands && {
+    draftRevision: draft.revision,
+    rollout: abortRollout && demands.minBakeS ? { bakeS: demands.minBakeS } : undefined,
+  };
+  const request = { ...target, ...WITHHOLD, ...terms, dryRun: true, abortRollout };
   const { data, error } = useQuery(
     [request, version],
     () =>
@@ -149,6 +167,9 @@ function Validation({ version, ...target }: Target & { version: string }) {
     ONCE,
   );
   const problem = data instanceof Error ? data : error;
+  // A dry run names a protection only after the content has passed.
+  if (reviewObstacle && problem?.message.startsWith(`${target.namespace} is protected by `))
+    return <State tone="passing">The content passes its checks.</State>;
   if (problem) {
     return (
       <p class="hint st critical" role="alert">
@@ -163,6 +184,41 @@ function Validation({ version, ...target }: Target & { version: string }) {
       {data.warnings.map((warning) => (
         <Warning key={warning}>{warning}</Warning>
       ))}
+    </>
+  );
+}
+
+function PublishForm({ details, current, ...target }: Target & { details: DraftDetails; current: string }) {
+  const { demands, reviewObstacle, draft } = details;
+  const minBakeS = demands?.minBakeS ?? 0;
+  const mayPublish = useMay()({ config: "publish", namespace: target.namespace });
+  return (
+    <section class="form well">
+      <h2>Publish</h2>
+      {demands && <p class="hint">{demandsText(demands)}.</p>}
+      {mayPublish ? (
+        <Validation {...target} details={details} version={`${draft.revision} ${current}`} />
+      ) : (
+        <p class="hint">Somebody with the right “config publish” can publish this draft.</p>
+      )}
+      {mayPublish && reviewObstacle && <Warning>You cannot release it: {reviewObstacle}.</Warning>}
+      <div class="acts">
+        <PublishAction {...target} revision={draft.revision} isEmergency={Boolean(reviewObstacle) || minBakeS > 0} />
+        {!reviewObstacle && <RolloutAction {...target} revision={draft.revision} minBakeS={minBakeS} />}
+      </div>
+    </section>
+  );
+}
+
+/** The differences only say that the parents or the schema change, and a reviewer must see how. */
+function NewParentsAndSchema({ diff, edit }: { diff: Diff; edit: DraftDetails["edit"] }) {
+  const parents = (edit.parents?.parents ?? []).map(({ namespace, release }) =>
+    release === "0" ? namespace : `${namespace}@${release}`,
+  );
+  return (
+    <>
+      {diff.parentsChanged && <p>New parents: {parents.join(", ") || "none"}</p>}
+      {diff.schemaChanged && <pre class="value">{edit.schema || "The schema is removed."}</pre>}
     </>
   );
 }
@@ -204,17 +260,16 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
   const target = { namespace, draft };
   const query = useQuery([target], async () => {
     // The draft's revision is read first, so the differences are at least as new.
-    const info = (await config<{ draft: Draft }>("draft", { ...target, ...WITHHOLD })).draft;
+    const details = await config<DraftDetails>("draft", { ...target, ...WITHHOLD });
     // The draft's base can leave the history, and the draft can still be rebased.
     const [diff, { summary }] = await Promise.all([
       ifFound(diffOf(target)),
       config<Description>("describe", { namespace }),
     ]);
-    return { info, diff, current: summary.release };
+    return { info: details.draft, details, diff, current: summary.release };
   });
   const { info, current } = query.data ?? {};
   const seen = { release: current ?? "0", draftRevision: info?.revision };
-  const mayPublish = useMay()({ config: "publish", namespace });
   const columns: Column<Diff["items"][number]>[] = [
     { head: "Key", class: "m", cell: (change) => change.key },
     { head: "Change", class: "two", width: 90, cell: changeWord },
@@ -232,7 +287,7 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
       <span>{info.base === "0" ? "The first release" : `Builds on release ${info.base}`}</span>
       {info.base !== current && <State tone="warning">Release {current} was published in the meantime</State>}
       <span>
-        Edited by {info.author || "an unnamed author"} at {time(info.timeMs)}
+        Edited by {info.editors?.join(", ") || info.author || "an unnamed author"} at {time(info.timeMs)}
       </span>
     </>
   );
@@ -247,7 +302,7 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
         {info && <DraftActions {...target} />}
       </Head>
       <Loaded query={query}>
-        {({ info, diff, current }) => (
+        {({ info, details, diff, current }) => (
           <div class="split half">
             <div class="sections">
               <Section
@@ -262,21 +317,14 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
                 />
               </Section>
               {info.base === current ? (
-                <section class="form well">
-                  <h2>Publish</h2>
-                  {mayPublish ? (
-                    <Validation {...target} version={`${info.revision} ${current}`} />
-                  ) : (
-                    <p class="hint">Somebody with the right “config publish” can publish this draft.</p>
-                  )}
-                  <PublishActions {...target} revision={info.revision} />
-                </section>
+                <PublishForm {...target} details={details} current={current} />
               ) : (
                 <Rebase key={`${info.revision} ${current}`} {...target} seen={seen} />
               )}
             </div>
             <Section title="What changes">
               {diff ? <ConfigDiff diff={diff} /> : <Warning>Release {info.base} has left the history.</Warning>}
+              {diff && details.demands && <NewParentsAndSchema diff={diff} edit={details.edit} />}
             </Section>
           </div>
         )}

@@ -11,6 +11,7 @@ import { Bar, Choice, Loaded, Section, State, type Tone, usePage } from "../ui/p
 import { type Column, Table } from "../ui/table";
 import { Workloads } from "./overview_workloads";
 import { OwnOverview } from "./own_overview";
+import { WaitingDrafts } from "./protection";
 
 // proto/cairn/v1/overview.proto describes the fields.
 interface Sample {
@@ -279,6 +280,7 @@ export function OverviewPage({ params }: { params: Params }) {
             </header>
             <Findings {...overview} />
             <Alarms members={overview.members} />
+            <WaitingDrafts />
             <Workloads />
             <Section title="Load" aside={<Choice param="span" choices={{ "": "15 minutes", hour: "1 hour" }} />}>
               <Graphs members={overview.members} spanMs={spanMs} />

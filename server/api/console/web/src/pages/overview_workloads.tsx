@@ -8,6 +8,7 @@ import { count, lastWord, oneLine, plural, time } from "../format";
 import { href } from "../route";
 import { Section, State, type Tone, Warning } from "../ui/parts";
 import { type Column, PAGE_ROWS, Table } from "../ui/table";
+import { authorsText } from "./protection";
 import { healthyShare, serviceLink, servicesText } from "./services";
 
 // The overview must also work without a quorum.
@@ -140,7 +141,7 @@ const RELEASE_COLUMNS: Column<Latest>[] = [
   },
   { head: "Release", class: "n s", cell: (row) => row.number },
   { head: "State", cell: (row) => <ReleaseState {...row} /> },
-  { head: "By", class: "s", width: 100, cell: (row) => row.author },
+  { head: "By", class: "s", width: 100, cell: authorsText },
   { head: "Comment", class: "two prose s", cell: (row) => oneLine(row.comment) },
   { head: "Published", class: "n s", cell: (row) => time(row.timeMs) },
 ];

@@ -8,6 +8,7 @@ import { Head, Loaded, Section } from "../ui/parts";
 import { Table } from "../ui/table";
 import { CONFIG_COLUMNS } from "./configs";
 import { LatestReleases } from "./overview_workloads";
+import { WaitingDrafts } from "./protection";
 import { ReadableKeys } from "./readable_keys";
 import { SERVICE_COLUMNS, serviceLink } from "./services";
 
@@ -24,6 +25,7 @@ export function OwnOverview() {
         command={cairn("auth whoami")}
         lead="This is what your roles let you read. The state of the members needs the right “cluster read”."
       />
+      <WaitingDrafts />
       <Section title="Your services" aside={services.data?.more && <a href={href("services")}>Show all</a>}>
         <Loaded query={services}>
           {(list) => (

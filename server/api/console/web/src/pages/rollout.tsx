@@ -10,6 +10,7 @@ import { Bar, Head, Loaded, Section, State, type Tone, Warning } from "../ui/par
 import { ClientList, RestartWarning } from "./config_client_list";
 import { RevealReasons, reasonText } from "./config_clients";
 import { configCrumbs } from "./config_parts";
+import { emergencyFields } from "./protection";
 import { Metrics, metricRule } from "./rollout_metrics";
 import { formatStep } from "./rollout_steps";
 
@@ -168,16 +169,26 @@ function RolloutActions({ namespace, rollout }: { namespace: string; rollout: Ro
   const fromStep = plan.bakeS ? String(step + 1) : undefined;
   // The clock may begin the next step while the dialog is open. The key then closes the dialog.
   const promote = (label: string, complete: boolean, look?: string) => (
-    <Action
+    <Action<string>
       key={`${label} ${step}`}
       label={label}
       needs={[{ config: "rollout", namespace }]}
       look={look}
       title={`${label}?`}
       text={`${complete ? "All" : "More"} clients get release ${target}. So far ${count(rollout.applied)} of ${count(rollout.selected)} applied it and ${count(rollout.rejected)} rejected it.`}
-      command={() => cairn("config rollout promote", [namespace], { id, complete, "from-step": fromStep })}
-      run={async () => {
-        await config("promote-rollout", { namespace, id, complete, step, author: AUTHOR });
+      prepare={async () => ({ fields: await emergencyFields(namespace) })}
+      command={({ emergency }) =>
+        cairn("config rollout promote", [namespace], { id, complete, "from-step": fromStep, emergency })
+      }
+      run={async ({ emergency }) => {
+        await config("promote-rollout", {
+          namespace,
+          id,
+          complete,
+          step,
+          emergency: emergency || undefined,
+          author: AUTHOR,
+        });
         return complete ? `All clients get release ${target}.` : "The next step has begun.";
       }}
     />

@@ -1,0 +1,141 @@
+#include "server/services/config/protection/coverage.h"
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/formats/spring_profiles.h"
+#include "common/message_text.h"
+#include "server/services/config/names.h"
+
+namespace cairn::server {
+namespace {
+
+// The parts that a scope leaves out are empty.
+struct ScopeParts {
+  explicit ScopeParts(const std::string& scope) {
+    std::vector<std::string> parts = absl::StrSplit(scope, '/');
+    parts.resize(3);
+    std::tie(tenant, environment, application) = std::tie(parts[0], parts[1], parts[2]);
+  }
+
+  bool is_for_all_profiles() const { return environment == formats::kDefaultProfile; }
+  bool is_for_all_applications() const { return application == formats::kSharedApplication; }
+  bool is_shared() const { return is_for_all_profiles() || is_for_all_applications(); }
+  // True if Spring merges this namespace into a configuration of `scope`, which has the same tenant.
+  bool IsSourceOf(const ScopeParts& scope) const {
+    return (is_for_all_profiles() || environment == scope.environment) &&
+           (is_for_all_applications() || scope.application.empty() || application == scope.application);
+  }
+
+  std::string tenant, environment, application;
+};
+
+// Visits the entries whose keys begin with `tenant` and a slash.
+template <typename Map, typename Visit>
+void VisitTenant(const Map& map, const std::string& tenant, Visit visit) {
+  const std::string prefix = tenant + "/";
+  for (auto at = map.lower_bound(prefix); at != map.end() && at->first.starts_with(prefix); ++at)
+    visit(at->first, at->second);
+}
+
+void AddCover(Cover cover, std::vector<Cover>* covers) {
+  if (std::ranges::count(*covers, cover.protection, &Cover::protection) == 0)
+    covers->push_back(std::move(cover));
+}
+
+}  // namespace
+
+absl::Status CheckProtectionScope(const std::string& scope) {
+  std::string name = scope;
+  while (std::ranges::count(name, '/') < 2) name += "/x";
+  if (CheckConfigNamespace(name).ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat(QuotedInMessage(scope),
+                   " is no scope: write TENANT, TENANT/ENVIRONMENT or TENANT/ENVIRONMENT/APPLICATION"));
+}
+
+bool IsInProtectionScope(std::string_view scope, std::string_view name) {
+  return name.starts_with(scope) && (name.size() == scope.size() || name[scope.size()] == '/');
+}
+
+bool IsUnreadAndNew(const ConfigCatalog& catalog, const std::string& name) {
+  const auto has_release = [&catalog](const std::string& of) {
+    const ConfigNamespace* found = catalog.Find(of);
+    return found != nullptr && found->head.current() != 0;
+  };
+  if (has_release(name) || !catalog.ChildrenOf(name).empty()) return false;
+  const ScopeParts own(name);
+  // A Spring application can run on its defaults alone. This namespace would then override them.
+  if (!own.is_shared())
+    return !has_release(absl::StrCat(own.tenant, "/", formats::kDefaultProfile, "/", own.application));
+  bool has_reader = false;
+  VisitTenant(catalog.namespaces(), own.tenant, [&](const std::string& other, const ConfigNamespace& found) {
+    has_reader = has_reader || (found.head.current() != 0 && own.IsSourceOf(ScopeParts(other)));
+  });
+  return !has_reader;
+}
+
+std::vector<Cover> Coverage::ProtectionsOf(const std::string& name) {
+  if (catalog_.protections().empty()) return {};
+  if (indexed_ != catalog_.protections_revision()) IndexParents();
+  std::vector<Cover> covers = CoversByName(name);
+  if (const auto found = inherited_.find(name); found != inherited_.end()) {
+    for (const auto& [scope, child] : found->second)
+      AddCover({&catalog_.protections().at(scope), Cover::Path::kChild, child}, &covers);
+  }
+  return covers;
+}
+
+std::vector<Cover> Coverage::CoversByName(const std::string& name) const {
+  const auto& protections = catalog_.protections();
+  std::vector<Cover> covers;
+  for (const size_t end : {name.size(), name.rfind('/'), name.find('/')}) {
+    if (const auto found = protections.find(std::string_view(name).substr(0, end));
+        found != protections.end())
+      AddCover({&found->second}, &covers);
+  }
+  const ScopeParts own(name);
+  if (!own.is_shared()) return covers;
+  VisitTenant(protections, own.tenant, [&](const std::string& scope, const v1::ConfigProtection& protection) {
+    if (own.IsSourceOf(ScopeParts(scope))) AddCover({&protection, Cover::Path::kSpring}, &covers);
+  });
+  return covers;
+}
+
+// This walks up from the children, because a pinned release can follow a parent that its namespace has since
+// dropped. Only the pinned release's record then knows that parent.
+void Coverage::IndexParents() {
+  indexed_ = catalog_.protections_revision();
+  inherited_.clear();
+  std::set<std::tuple<const v1::ConfigProtection*, std::string, uint64_t>> seen;
+  std::vector<v1::ConfigParent> next;
+  const auto follow = [&next](const auto& parents) {
+    next.insert(next.end(), parents.begin(), parents.end());
+  };
+  for (const auto& [child, name_space] : catalog_.namespaces()) {
+    if (name_space.head.parents().empty() && name_space.head.target_parents().empty()) continue;
+    for (const Cover& cover : CoversByName(child)) {
+      follow(name_space.head.parents());
+      follow(name_space.head.target_parents());
+      while (!next.empty()) {
+        const ReleaseName parent{next.back().namespace_(), next.back().release()};
+        next.pop_back();
+        if (!seen.emplace(cover.protection, parent.name_space, parent.number).second) continue;
+        if (parent.number != 0) {
+          if (const Releases::RecordPtr pinned = releases_.Record(parent)) follow(pinned->parents());
+          continue;
+        }
+        inherited_[parent.name_space].try_emplace(cover.protection->scope(), child);
+        if (const ConfigNamespace* found = catalog_.Find(parent.name_space)) {
+          follow(found->head.parents());
+          follow(found->head.target_parents());
+        }
+      }
+    }
+  }
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,57 @@
+// Finds the protections that a change of a namespace must pass: those of the namespace itself, and those of
+// all namespaces that get its values as children or through Spring's API.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_PROTECTION_COVERAGE_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_PROTECTION_COVERAGE_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/services/config/catalog.h"
+
+namespace cairn::server {
+
+struct Cover {
+  enum class Path : uint8_t {
+    kScope,   // The namespace is in the protection's scope.
+    kSpring,  // Spring merges it into the configurations of that scope.
+    kChild,   // `child` inherits from it.
+  };
+  const v1::ConfigProtection* protection = nullptr;  // valid until the catalog changes
+  Path path = Path::kScope;
+  std::string child = {};
+};
+
+// INVALID_ARGUMENT unless it is a namespace, or its first one or two parts.
+absl::Status CheckProtectionScope(const std::string& scope);
+bool IsInProtectionScope(std::string_view scope, std::string_view name);
+
+// True for a namespace without a release whose first one can reach no client of an existing namespace.
+bool IsUnreadAndNew(const ConfigCatalog& catalog, const std::string& name);
+
+class Coverage {
+ public:
+  // Both are borrowed.
+  Coverage(const ConfigCatalog& catalog, Releases& releases) : catalog_(catalog), releases_(releases) {}
+
+  // Returns each protection once. Those that have the namespace in their scope come first.
+  std::vector<Cover> ProtectionsOf(const std::string& name);
+
+ private:
+  std::vector<Cover> CoversByName(const std::string& name) const;
+  void IndexParents();
+
+  const ConfigCatalog& catalog_;
+  Releases& releases_;
+  // For each ancestor of a protected namespace: the protections' scopes, each with one such descendant.
+  std::map<std::string, std::map<std::string, std::string>> inherited_;
+  storage::Revision indexed_;  // the catalog's protections_revision()
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_PROTECTION_COVERAGE_H_

@@ -1,0 +1,35 @@
+// Compares new content with a namespace's history, for the two changes that no protection stops: one that
+// changes no value, and one that undoes the last change.
+//
+// Thread safety: the core loop's thread. A call may wait for the disk.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_PROTECTION_UNDO_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_PROTECTION_UNDO_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "server/services/config/difference.h"
+
+namespace cairn::server {
+
+// True if two secrets with different ciphertexts are known to have the same value.
+using SecretsAreEqual = absl::FunctionRef<bool(const v1::ConfigItem&, const v1::ConfigItem&)>;
+
+// Compares the items, the parents and the schema.
+bool HasSameContent(const Candidate& a, const Candidate& b, SecretsAreEqual are_equal);
+
+struct Undo {
+  bool fits = false;  // The wanted content is an undo.
+  // The others describe the undo that would be possible instead.
+  uint64_t release = 0;            // to go back to; 0: there is none
+  bool must_keep_secrets = false;  // They have changed since the release that it undoes.
+  bool is_used_up = false;         // The last change was an undo.
+};
+
+Undo FindUndo(Releases& releases, const std::string& name, const internal::ConfigHead& head,
+              const Candidate& wanted, SecretsAreEqual are_equal);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_PROTECTION_UNDO_H_

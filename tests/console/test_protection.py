@@ -1,0 +1,90 @@
+"""Reviews, emergencies and deletions in the console. test_sign_on.py has two people of one user."""
+
+import pytest
+from browser import MEMBER_FLAGS, Console
+from harness import find_build_directory, find_server
+from harness.auth import grant, password_of, secured
+from harness.protections import edit_of
+
+HTML = "<b data-injected>down</b>"
+
+
+@pytest.fixture(scope="module")
+def guarded():
+    with secured(find_server(None), flags=MEMBER_FLAGS) as running:
+        running.ann = running.user("ann").Config
+        running.user("bob")
+        for user in ("ann", "bob"):
+            for action in ("draft", "publish", "rollout"):
+                grant(running.root, user, f"config {action}", prefix=True)
+        yield running
+
+
+@pytest.fixture
+def logged_in(driver, guarded):
+    console = Console(driver, guarded.endpoints[0], str(find_build_directory() / "cairn"))
+
+    def log_in(user):
+        console.open("overview")
+        console.script("sessionStorage.clear()")
+        console.driver.refresh()
+        console.log_in(user, password_of(user))
+        console.expect(user, within="nav")
+        return console
+
+    yield log_in
+    console.check_clean()
+
+
+def with_a_draft(guarded, name, edit):
+    guarded.root.Config.Publish(namespace=name, edit=edit_of(pool=5))
+    guarded.root.Config.Protect(protection={"scope": name, "review": True, "min_bake_s": 1200})
+    guarded.ann.EditDraft(namespace=name, draft="next", edit=edit)
+
+
+def test_a_draft_waits_for_the_other_person_who_rolls_it_out_with_the_bake(guarded, logged_in):
+    name = "review/prod/shop"
+    with_a_draft(guarded, name, edit_of(pool=20) | {"schema": '{"title": "the new schema"}'})
+    console = logged_in("ann")
+    console.expect("Your configurations", name)
+    assert "wait for your review" not in console.text()
+    console.open("draft", namespace=name, draft="next")
+    console.expect("The content passes its checks", "you have edited the draft")
+    assert not console.texts(".well button")
+
+    console = logged_in("bob")
+    console.click(f"{name} next", near="Drafts that wait for your review")
+    console.expect("The draft can be published", "the new schema")
+    assert "--bake 20m" in console.act("Roll out in steps")
+    console.submit("Complete")
+    console.expect("must be 20m old", within="dialog")
+    console.click("Cancel")
+    console.open("config", namespace=name)
+    console.expect("written by ann, released by bob", f"Protected by {name}")
+
+
+def test_root_overrides_a_protection_and_the_reason_stays_text(guarded, logged_in):
+    name = "urgent/prod/shop"
+    with_a_draft(guarded, name, edit_of(pool=20))
+    console = logged_in("root")
+    console.open("draft", namespace=name, draft="next")
+    assert "--emergency" in console.act("Publish in an emergency", {"Reason for an emergency": HTML})
+    console.expect(f"emergency: {HTML}")
+    console.act("Roll back", confirm=name)
+    console.expect("undo")
+    console.submit("Delete", confirm=name)
+    console.expect("no rollback could undo its deletion", within="dialog")
+    console.fill("Reason for an emergency", "closed")
+    console.click("Delete")
+    console.expect_gone(name)
+
+
+def test_a_deletion_names_the_clients_and_the_children(console, calls, watch):
+    name, child = "in-use/prod/base", "in-use/prod/shop"
+    calls.publish(name, {"pool": "5"})
+    calls.publish(child, {}, edit={"parents": {"parents": [{"namespace": name}]}})
+    watch("config", **{"namespace": name, "client.id": HTML})
+    console.open("config", namespace=name)
+    console.click("Delete")
+    console.expect(f"in use by 1 client: {HTML}", f"must drop it first: {child}", within="dialog")
+    console.click("Cancel")

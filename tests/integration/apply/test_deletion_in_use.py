@@ -1,0 +1,108 @@
+"""A deletion names the programs that would lose their configuration, and `doctor` names those that have."""
+
+import contextlib
+import os
+import pty
+import subprocess
+
+import pytest
+from harness import wait_until
+from harness.auth import ask_http, send_http
+from harness.logins import SECONDS
+
+
+@pytest.fixture
+def in_use(folder, cluster):
+    """The folder marks the shop absent, and web-1 watches it."""
+    folder.declare_shop("pool: 50")
+    folder.apply()
+    watch = cluster.root.Config.WatchConfig.stream(namespace=folder.shop, client={"id": "web-1"})
+    next(watch)
+    folder.declare(configs={folder.shop: {"absent": True}})
+    yield watch
+    watch.cancel()
+
+
+def at_a_terminal(cairn, *words, answer, ci=""):
+    keyboard, terminal = pty.openpty()
+    try:
+        os.write(keyboard, f"{answer}\n".encode())
+        options = {"stdin": terminal, "capture_output": True, "text": True, "timeout": SECONDS}
+        return subprocess.run([*cairn.command, *map(str, words)], check=False, env=os.environ | {"CI": ci}, **options)
+    finally:
+        os.close(keyboard)
+        os.close(terminal)
+
+
+def findings_on(folder):
+    return [line for line in folder.cairn("doctor", code=None).splitlines() if f"{folder.tenant}/" in line]
+
+
+def test_a_script_is_warned_and_the_doctor_names_the_client_until_it_leaves(folder, in_use):
+    assert "in use by 1 client (web-1)" in folder.apply("--dry-run")
+    assert folder.cairn.json("apply", folder.path, "--dry-run")["steps"][0]["in_use_by"] == "1 client (web-1)"
+    assert not findings_on(folder)
+    assert f"warning: deleting {folder.shop} takes the configuration from 1 client (web-1)" in folder.apply()
+    assert "web-1" in findings_on(folder)[0]
+    in_use.cancel()
+    wait_until(lambda: not findings_on(folder), SECONDS, "the end of the finding")
+
+
+def test_a_new_release_ends_the_finding(folder, in_use):
+    folder.apply()
+    folder.config("set", "pool", 50)
+    assert not findings_on(folder)
+
+
+def test_a_person_is_asked_first(folder, in_use):
+    for words in (["apply", folder.path], ["config", "delete", folder.shop]):
+        declined = at_a_terminal(folder.cairn, *words, answer="no")
+        assert declined.returncode == 1 and "web-1" in declined.stderr and folder.values() == {"pool": "50"}
+    assert at_a_terminal(folder.cairn, "apply", folder.path, answer="yes").returncode == 0
+    assert not folder.cairn.json("config", "list", folder.tenant + "/")["configs"]
+
+
+@pytest.mark.parametrize(("options", "ci"), [(["--yes"], ""), ([], "true")])
+def test_a_script_with_a_terminal_is_not_asked(folder, in_use, options, ci):
+    done = at_a_terminal(folder.cairn, "apply", folder.path, *options, answer="no", ci=ci)
+    assert done.returncode == 0 and "warning: deleting" in done.stderr
+
+
+def test_nobody_is_asked_about_a_namespace_without_clients(folder):
+    folder.declare_shop("pool: 50")
+    folder.apply()
+    folder.declare(configs={folder.shop: {"absent": True}})
+    done = at_a_terminal(folder.cairn, "apply", folder.path, answer="no")
+    assert done.returncode == 0 and "in use" not in done.stdout and not done.stderr
+
+
+def test_the_command_names_clients_and_children(folder, in_use):
+    child = f"{folder.tenant}/prod/cart"
+    folder.config("parents", folder.shop, name=child)
+    assert f"1 client (web-1) and its children {child}" in folder.config("delete", code=1)
+    folder.config("parents", "--none", name=child)
+    assert f"warning: {folder.shop} is in use by 1 client (web-1)" in folder.config("delete", "--yes")
+
+
+def test_spring_applications_miss_a_source_only_if_they_have_had_it(folder, cluster):
+    shared, port = f"{folder.tenant}/prod/application", cluster.members[0].ports["spring-config"]
+    path, java = f"/{folder.tenant}/shop/prod", {"User-Agent": "Java/17"}
+
+    @contextlib.contextmanager
+    def stream():
+        with contextlib.closing(send_http(port, "GET", path, headers={"Accept": "text/event-stream"})) as connection:
+            answer = connection.getresponse()
+            while not answer.readline().startswith(b"data:"):
+                pass
+            yield
+
+    for name in (folder.shop, shared):
+        folder.config("set", "pool", 1, name=name)
+    ask_http(port, "GET", path, headers=java, source=2)
+    with stream():
+        assert "1 address that has fetched it within a day (127.0.0.2)" in folder.config("delete", "--yes", name=shared)
+        wait_until(lambda: "1 client" in "".join(findings_on(folder)), SECONDS, "the finding")
+        assert "127.0.0.2" in findings_on(folder)[0]
+    ask_http(port, "GET", path, headers=java, source=2)
+    with stream():
+        wait_until(lambda: not findings_on(folder), SECONDS, "the end of the finding")
