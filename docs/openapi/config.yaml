@@ -586,6 +586,10 @@ paths:
           in: query
           description: "Only clients that need a restart, also those of children that inherit from the namespace."
           schema: {type: boolean}
+        - name: only_orphaned
+          in: query
+          description: "Only clients and fetches that miss a deleted namespace."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -814,6 +818,122 @@ paths:
               schema: {$ref: '#/components/schemas/DeleteConfigResponse'}
         default:
           $ref: '#/components/responses/Error'
+  /v1/config/protect:
+    post:
+      summary: "Makes namespaces demand a second person, a bake, or both."
+      operationId: protect
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ProtectRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ProtectResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config/unprotect:
+    post:
+      summary: "Removes a protection."
+      operationId: unprotect
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UnprotectRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/UnprotectResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config/protections:
+    get:
+      summary: "The protections of the namespaces that the caller may read."
+      operationId: listProtectionsByQuery
+      parameters:
+        - name: stale
+          in: query
+          description: "Answer from what this member has, also without a quorum. Otherwise the read is linearizable."
+          schema: {type: boolean}
+        - name: max_age_ms
+          in: query
+          description: "With `stale`: UNAVAILABLE when this member has not been in step for longer; 0 = any age."
+          schema: {type: string, format: uint64}
+        - name: min_revision
+          in: query
+          description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
+          schema: {type: string, format: int64}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ListProtectionsResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      summary: "The protections of the namespaces that the caller may read."
+      operationId: listProtections
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ListProtectionsRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ListProtectionsResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config/waiting-drafts:
+    get:
+      summary: "The drafts that wait for a second person, and that the caller may release."
+      operationId: listWaitingDraftsByQuery
+      parameters:
+        - name: stale
+          in: query
+          description: "Answer from what this member has, also without a quorum. Otherwise the read is linearizable."
+          schema: {type: boolean}
+        - name: max_age_ms
+          in: query
+          description: "With `stale`: UNAVAILABLE when this member has not been in step for longer; 0 = any age."
+          schema: {type: string, format: uint64}
+        - name: min_revision
+          in: query
+          description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
+          schema: {type: string, format: int64}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ListWaitingDraftsResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      summary: "The drafts that wait for a second person, and that the caller may release."
+      operationId: listWaitingDrafts
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ListWaitingDraftsRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ListWaitingDraftsResponse'}
+        default:
+          $ref: '#/components/responses/Error'
   /v1/config/promote-rollout:
     post:
       summary: "The next step; after the last one, and with `complete`, the target becomes everybody's release."
@@ -1008,6 +1128,9 @@ components:
         state: {$ref: '#/components/schemas/ReleaseState'}
         forced: {type: boolean, description: "It was published although it breaks its schema."}
         authorRemark: {type: string, description: "What the client sent as author, if `author` is the caller's user."}
+        editors: {type: array, items: {type: string}, description: "Who wrote the draft that `author` has released."}
+        undo: {type: boolean, description: "It went back to the content before, without what a protection demands."}
+        emergency: {type: string, description: "The reason that somebody gave to override a protection."}
     ConfigHeader:
       type: object
       properties:
@@ -1088,6 +1211,7 @@ components:
         revision: {type: string, format: int64}
         edits: {type: integer, minimum: 0, description: "Items that it sets or removes."}
         bytes: {type: string, format: uint64, description: "Of its edits' keys and values; at most twice what a release may have."}
+        editors: {type: array, items: {type: string}, description: "All who have edited it. Empty if they are unknown."}
     EditDraftResponse:
       type: object
       properties:
@@ -1110,6 +1234,8 @@ components:
         draft: {$ref: '#/components/schemas/ConfigDraft'}
         edit: {description: "All of its edits together.", allOf: [{$ref: '#/components/schemas/ConfigEdit'}]}
         items: {type: array, items: {$ref: '#/components/schemas/ConfigItem'}, description: "With GetDraftRequest.items, ordered by key."}
+        demands: {$ref: '#/components/schemas/ConfigDemands'}
+        reviewObstacle: {type: string, description: "Why the caller cannot be the second person."}
     DiscardDraftRequest:
       type: object
       properties:
@@ -1153,6 +1279,7 @@ components:
         understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
         withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
         draftRevision: {type: string, format: int64, description: "If not 0, the call fails with ABORTED unless this is the revision of the draft."}
+        emergency: {type: string, description: "A reason that overrides a protection. Up to 1024 bytes. Needs the right `config approve`."}
     RollbackRequest:
       type: object
       properties:
@@ -1168,6 +1295,7 @@ components:
         understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
         withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
         keepSecrets: {type: boolean, description: "The namespace's own secrets stay as they are now."}
+        emergency: {type: string, description: "A reason that overrides a protection. Up to 1024 bytes. Needs the right `config approve`."}
     PublishResponse:
       type: object
       properties:
@@ -1315,11 +1443,13 @@ components:
         retention: {$ref: '#/components/schemas/ConfigRetention'}
         rollout: {description: "The one under way, if any.", allOf: [{$ref: '#/components/schemas/Rollout'}]}
         children: {type: array, items: {type: string}, description: "Namespaces that have this one for a parent."}
+        demands: {$ref: '#/components/schemas/ConfigDemands'}
     SetRetentionRequest:
       type: object
       properties:
         namespace: {type: string}
         retention: {$ref: '#/components/schemas/ConfigRetention'}
+        emergency: {type: string, description: "A reason that overrides a protection. Up to 1024 bytes. Needs the right `config approve`."}
     SetRetentionResponse:
       type: object
       properties:
@@ -1332,11 +1462,61 @@ components:
         base: {type: string, format: uint64, description: "Only if this release is current (0 = none, drafts alone); unset: whichever is."}
         author: {type: string, description: "Who does it. The caller's user replaces it while authentication is on. Up to 128 bytes."}
         abortRollout: {type: boolean, description: "Also when a rollout is under way; otherwise this is refused meanwhile."}
+        emergency: {type: string, description: "A reason that overrides a protection. Up to 1024 bytes. Needs the right `config approve`."}
     DeleteConfigResponse:
       type: object
       properties:
         header: {$ref: '#/components/schemas/ConfigHeader'}
         was: {type: string, format: uint64, description: "The release that was current; 0 = none."}
+    ConfigProtection:
+      type: object
+      properties:
+        scope: {type: string, description: "A tenant, tenant/environment, or a whole namespace."}
+        review: {type: boolean, description: "Somebody who has not edited a draft must release it."}
+        minBakeS: {type: integer, minimum: 0, description: "Each release must be a rollout with at least this bake. Up to 7 days."}
+        pipelineUsers: {type: array, items: {type: string}, description: "These users need no second person. Up to 16."}
+    ConfigDemands:
+      type: object
+      properties:
+        protections: {type: array, items: {type: string}, description: "The scopes of the protections that cover the namespace."}
+        review: {type: boolean, description: "The caller's next release needs a second person."}
+        minBakeS: {type: integer, minimum: 0, description: "It needs at least this bake; 0 = none."}
+    ProtectRequest:
+      type: object
+      properties:
+        protection: {$ref: '#/components/schemas/ConfigProtection'}
+    ProtectResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/ConfigHeader'}
+        warnings: {type: array, items: {type: string}, description: "Sentences for a person."}
+    UnprotectRequest:
+      type: object
+      properties:
+        scope: {type: string}
+    UnprotectResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/ConfigHeader'}
+    ListProtectionsRequest:
+      type: object
+      properties:
+        read: {$ref: '#/components/schemas/ReadOptions'}
+    ListProtectionsResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/ConfigHeader'}
+        protections: {type: array, items: {$ref: '#/components/schemas/ConfigProtection'}}
+    ListWaitingDraftsRequest:
+      type: object
+      properties:
+        read: {$ref: '#/components/schemas/ReadOptions'}
+    ListWaitingDraftsResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/ConfigHeader'}
+        drafts: {type: array, items: {$ref: '#/components/schemas/ConfigDraft'}}
+        more: {type: boolean}
     HistoryRequest:
       type: object
       properties:
@@ -1547,6 +1727,7 @@ components:
         author: {type: string}
         step: {type: integer, minimum: 0, description: "The step, counted from 0, that the rollout must be in."}
         force: {type: boolean, description: "Promote although the loss of the undecided clients would break the guard."}
+        emergency: {type: string, description: "A reason that overrides a protection. Up to 1024 bytes. Needs the right `config approve`."}
     PauseRolloutRequest:
       type: object
       properties:
@@ -1588,6 +1769,7 @@ components:
         worstFirst: {type: boolean, description: "Lists rejecting clients first, and counts all. It needs a namespace."}
         after: {$ref: '#/components/schemas/ConfigClientInfo'}
         onlyNeedingRestart: {type: boolean, description: "Only clients that need a restart, also those of children that inherit from the namespace."}
+        onlyOrphaned: {type: boolean, description: "Only clients and fetches that miss a deleted namespace."}
     ConfigClientInfo:
       type: object
       properties:
@@ -1604,6 +1786,7 @@ components:
         selected: {type: boolean, description: "A rollout selects it."}
         needsRestart: {type: boolean}
         unhealthy: {type: boolean}
+        orphaned: {type: boolean, description: "It follows a namespace that has been deleted."}
     ListConfigClientsResponse:
       type: object
       properties:
@@ -1621,6 +1804,7 @@ components:
         address: {type: string}
         release: {type: string, format: uint64}
         ageMs: {type: string, format: uint64}
+        orphaned: {type: boolean, description: "The namespace has been deleted since."}
     Unanswered:
       type: object
       description: "Members whose clients are not among these, and why."

@@ -53,7 +53,8 @@ def test_a_draft_waits_for_the_other_person_who_rolls_it_out_with_the_bake(guard
     assert not console.texts(".well button")
 
     console = logged_in("bob")
-    console.click(f"{name} next", near="Drafts that wait for your review")
+    console.expect("Drafts that wait for your review")
+    console.click(f"{name} next")
     console.expect("The draft can be published", "the new schema")
     assert "--bake 20m" in console.act("Roll out in steps")
     console.submit("Complete")
@@ -83,7 +84,7 @@ def test_a_deletion_names_the_clients_and_the_children(console, calls, watch):
     name, child = "in-use/prod/base", "in-use/prod/shop"
     calls.publish(name, {"pool": "5"})
     calls.publish(child, {}, edit={"parents": {"parents": [{"namespace": name}]}})
-    watch("config", **{"namespace": name, "client.id": HTML})
+    watch("config", namespace=name, id=HTML)
     console.open("config", namespace=name)
     console.click("Delete")
     console.expect(f"in use by 1 client: {HTML}", f"must drop it first: {child}", within="dialog")

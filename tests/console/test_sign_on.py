@@ -103,6 +103,7 @@ def test_two_people_of_one_user_review_each_other(console, cluster):
     console.open("overview")
     console.driver.refresh()
     sign_on(console, "cid")
-    console.click(f"{name} draft", near="Drafts that wait for your review")
+    console.expect("Drafts that wait for your review")
+    console.click(f"{name} draft")
     console.act("Publish")
     console.expect("written by operator (ann", "released by operator (cid", "timeout")

@@ -15,7 +15,7 @@ import tomllib
 
 AREAS = ("raft", "storage", "node", "watch", "lease", "membership", "snapshot", "integrity",
          "space", "registry", "config", "health", "consul", "levels", "zookeeper", "member-set", "rollout",
-         "listing")
+         "listing", "protection")
 KINDS = {
     "expression": "({on} ? ({mutated}) : ({original}))",
     "statement": "if ({on}) {{ {mutated} }} else {{ {original} }}",

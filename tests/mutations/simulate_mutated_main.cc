@@ -43,6 +43,8 @@ bool Hunt(const Mutation& mutation, uint64_t seeds, sim::RunOptions options) {
     return HuntWithJudge(mutation, sim::RolloutRows(), options.seed, kSizesAndBakes);
   if (std::string(mutation.area) == "listing")
     return HuntWithJudge(mutation, sim::ListingRows(), options.seed, kListingSeeds);
+  if (std::string(mutation.area) == "protection")
+    return HuntWithJudge(mutation, sim::ProtectionRows(), options.seed, kListingSeeds);
   options.wrong_states = mutation.wrong_states;
   options.member_set = std::string(mutation.area) == "member-set";
   options.zookeeper = std::string(mutation.area) == "zookeeper";

@@ -81,6 +81,7 @@ GATED_BY_A_SERVICE = {
 WRITTEN_SINCE = {
     "cairn.internal.AuthStateRecord": 4,
     "cairn.internal.BackupRecords": 8,
+    "cairn.internal.ConfigEmergencies": 14,
     "cairn.internal.RoleRecord": 4,
     "cairn.internal.TokenRecord": 4,
     "cairn.internal.UserRecord": 4,

@@ -24,14 +24,19 @@ def in_use(folder, cluster):
 
 
 def at_a_terminal(cairn, *words, answer, ci=""):
+    """The result's `stderr` is what the terminal has shown."""
     keyboard, terminal = pty.openpty()
     try:
         os.write(keyboard, f"{answer}\n".encode())
-        options = {"stdin": terminal, "capture_output": True, "text": True, "timeout": SECONDS}
-        return subprocess.run([*cairn.command, *map(str, words)], check=False, env=os.environ | {"CI": ci}, **options)
+        options = {"stdin": terminal, "stdout": subprocess.PIPE, "stderr": terminal, "text": True, "timeout": SECONDS}
+        done = subprocess.run([*cairn.command, *map(str, words)], check=False, env=os.environ | {"CI": ci}, **options)
     finally:
-        os.close(keyboard)
         os.close(terminal)
+    done.stderr = ""
+    with open(keyboard, "rb", buffering=0) as shown, contextlib.suppress(OSError):
+        while part := shown.read(4096):
+            done.stderr += part.decode()
+    return done
 
 
 def findings_on(folder):
@@ -73,7 +78,7 @@ def test_nobody_is_asked_about_a_namespace_without_clients(folder):
     folder.apply()
     folder.declare(configs={folder.shop: {"absent": True}})
     done = at_a_terminal(folder.cairn, "apply", folder.path, answer="no")
-    assert done.returncode == 0 and "in use" not in done.stdout and not done.stderr
+    assert done.returncode == 0 and "in use" not in done.stdout and "delet" not in done.stderr.replace(str(folder.path), "")
 
 
 def test_the_command_names_clients_and_children(folder, in_use):

@@ -40,7 +40,7 @@ def test_a_protection_comes_after_the_releases_of_its_commit_and_goes_before_the
     assert [name for _, name, _ in root.steps()] == ["robot", tenant.shop, scope]
     assert root.steps("--check") == []
     root.cairn("export", tmp_path / "exported", "--rights")
-    assert "min-bake: 24h" in (tmp_path / "exported" / "cairn.yaml").read_text()
+    assert 'min-bake: "24h"' in (tmp_path / "exported" / "cairn.yaml").read_text()
     root.cairn("apply", tmp_path / "exported", "--check")
 
     root.write("shop.yaml", "pool: 2")

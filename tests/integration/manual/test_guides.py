@@ -1,4 +1,4 @@
-"""The commands of the guides on rights, quotas and limits run as they stand, as root of a secured cluster."""
+"""The commands of the guides on rights, quotas, limits and protections run as they stand, as root of a secured cluster."""
 
 import os
 import pathlib
@@ -17,7 +17,7 @@ def test_the_guides_run_one_after_another(server, cli, tmp_path, monkeypatch):
             PATH=f"{pathlib.Path(cli).parent}:{pathlib.Path(server).parent}:{os.environ['PATH']}",
             CAIRN_ENDPOINTS=cluster.endpoints[0], CAIRN_USER="root", CAIRN_PASSWORD=password_of("root"),
         )  # fmt: skip
-        for page in ("rights.md", "quotas.md", "limits.md"):
+        for page in ("rights.md", "quotas.md", "limits.md", "protection.md"):
             steps = read_steps((SOURCE_ROOT / "docs" / page).read_text())
             assert steps and all(step.expected for step in steps)
             for step in steps:

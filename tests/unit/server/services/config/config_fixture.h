@@ -15,6 +15,7 @@
 #include "gtest/gtest.h"
 #include "server/services/config/service/config_service.h"
 #include "tests/unit/server/api/etcd/local_kernel.h"
+#include "tests/unit/storage/mvcc/cluster_commands.h"
 
 namespace cairn::server {
 
@@ -132,6 +133,13 @@ class ConfigServiceTest : public testing::Test {
       deleted_by_.push_back(absl::StrCat(deleted.author, " ", deleted.name_space, "@", deleted.release));
     };
     service_ = std::make_unique<ConfigService>(kernel_, queries_, options);
+    kernel_.Settle();
+  }
+
+  void RaiseLevel(storage::Level level) {
+    internal::Command raise;
+    raise.mutable_raise_level()->set_level(storage::NumberOf(level));
+    kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {raise});
     kernel_.Settle();
   }
 

@@ -11,7 +11,6 @@
 #include "storage/ports/level.h"
 #include "storage/tables/config/config_rules.h"
 #include "tests/unit/server/services/config/config_fixture.h"
-#include "tests/unit/storage/mvcc/cluster_commands.h"
 
 namespace cairn::server {
 
@@ -25,13 +24,6 @@ class RolloutClockTest : public ConfigServiceTest {
     MustPublish(Set({{"a", "1"}}));
   }
   ~RolloutClockTest() override { clients_.clear(); }
-
-  void RaiseLevel(storage::Level level) {
-    internal::Command raise;
-    raise.mutable_raise_level()->set_level(storage::NumberOf(level));
-    kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {raise});
-    kernel_.Settle();
-  }
 
   static v1::RolloutPlan Baking(uint32_t bake_s) {
     v1::RolloutPlan plan = ByLabel({"yes"});
