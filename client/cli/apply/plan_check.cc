@@ -127,8 +127,8 @@ class PlanChecker {
   void RefuseByProtection(const std::string& why, Step* step) {
     if (std::ranges::none_of(plan_.steps, &Step::lifts_protection))
       return step->Refuse(step->declared->place, why);
-    plan_.notes.push_back(
-        absl::StrCat(step->name, " can change only if the plan lifts its protection far enough"));
+    plan_.notes.push_back(absl::StrCat(
+        step->name, " is protected, and is checked again after this plan has relaxed the protection"));
   }
 
   void CheckDeletion(Step* step) {
@@ -187,8 +187,9 @@ class PlanChecker {
     if (RefusedPart(answer.status()) == kProtectionPart) {
       RefuseByProtection(
           MessageText(message.substr(0, message.find(kBeforeNextStep))) +
-              ". A folder passes a review as a pipeline's user, and a bake with its rollout. Without "
-              "these, it can only undo the last change. In an emergency, add --emergency REASON",
+              ". For a review, run this as a --pipeline user of the protection. For a bake, declare a "
+              "rollout with that bake. Otherwise "
+              "a folder can only undo the last change. In an emergency, add --emergency REASON",
           step);
       return absl::OkStatus();
     }

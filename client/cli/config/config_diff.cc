@@ -68,7 +68,7 @@ std::vector<Line> CompareLines(const std::vector<std::string_view>& before,
 
 class Printer {
  public:
-  Printer(std::ostream& out, bool colours) : out_(out), colours_(colours) {}
+  Printer(std::ostream& out, bool colours, bool cuts) : out_(out), colours_(colours), cuts_(cuts) {}
 
   void Title(const std::string& text) { Coloured("\x1b[1m", text); }
 
@@ -78,7 +78,9 @@ class Printer {
       if (!Near(lines, i)) continue;
       if (i > shown_to) out_ << "    …\n";
       shown_to = i + 1;
-      const std::string text = std::string("  ") + lines[i].sign + " " + Cell(lines[i].text);
+      const std::string text =
+          std::string("  ") + lines[i].sign + " " +
+          (cuts_ || lines[i].sign == ' ' ? Cell(lines[i].text) : Printable(lines[i].text));
       if (lines[i].sign == ' ') {
         out_ << text << '\n';
       } else {
@@ -107,7 +109,7 @@ class Printer {
   }
 
   std::ostream& out_;
-  const bool colours_;
+  const bool colours_, cuts_;
 };
 
 // "json", "secret json", "hidden"
@@ -127,8 +129,8 @@ std::string TitleOf(const v1::ConfigItemChange& change) {
 
 }  // namespace
 
-void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours) {
-  Printer printer(out, colours);
+void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours, bool is_for_review) {
+  Printer printer(out, colours, !is_for_review);
   for (const v1::ConfigItemChange& change : diff.items()) {
     printer.Title(TitleOf(change));
     // The last value in clear often is the secret's first value.

@@ -11,7 +11,8 @@
 namespace cairn::client {
 
 // With `colours`, what goes is red and what comes is green. Nothing at all: "nothing differs".
-void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours);
+// Long lines are cut, unless the difference `is_for_review`.
+void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours, bool is_for_review = false);
 
 }  // namespace cairn::client
 

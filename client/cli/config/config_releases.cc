@@ -62,6 +62,14 @@ void PrintWayToRelease(Session& session, const v1::GetDraftResponse& found) {
   const v1::ConfigDraft& draft = found.draft();
   std::ostream& out = session.out();
   out << "protected " << DemandsText(found.demands()) << '\n';
+  v1::DescribeConfigRequest request;
+  request.set_namespace_(draft.namespace_());
+  const auto described = ConfigClient(session.client()).Describe(request);
+  if (described.ok() && described->current().number() != draft.base()) {
+    out << "somebody has published since the draft began\nnext: cairn config draft rebase "
+        << Printable(draft.namespace_()) << ' ' << Printable(draft.draft()) << '\n';
+    return;
+  }
   if (!found.has_review_obstacle()) {
     out << "next: " << ReleaseCommand(draft, found.demands()) << '\n';
     return;
@@ -111,14 +119,17 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
   compare.set_withhold_secrets(true);
   const auto compared = config.Diff(compare);
   if (!compared.ok()) return session.FailOrNo(compared.status());
-  PrintDiff(session.out(), compared->diff(), session.colours());
+  PrintDiff(session.out(), compared->diff(), session.colours(), /*is_for_review=*/response->has_demands());
   WarnOfOverriddenSecrets(session, arguments.name_space, compared->diff());
   // The difference only says that these have changed, and a reviewer must see them.
   if (response->has_demands() && compared->diff().parents_changed()) {
     session.out() << "new parents:" << (response->edit().parents().parents().empty() ? " none" : "");
     for (const v1::ConfigParent& parent : response->edit().parents().parents())
       session.out() << ' ' << Printable(ParentText(parent));
-    session.out() << '\n';
+    session.out() << (response->edit().parents().parents().empty()
+                          ? ""
+                          : " (their values are part of this change: read them with cairn config get)")
+                  << '\n';
   }
   if (response->has_demands() && compared->diff().schema_changed()) {
     const std::string& schema = response->edit().schema();

@@ -24,7 +24,7 @@ std::string DemandsText(const v1::ConfigDemands& demands) {
   if (demands.min_bake_s() > 0)
     parts.push_back("a bake of " + absl::FormatDuration(absl::Seconds(demands.min_bake_s())));
   return absl::StrCat("by ", Printable(absl::StrJoin(demands.protections(), ", ")),
-                      parts.empty() ? "" : ": your next release needs ", absl::StrJoin(parts, " and "));
+                      parts.empty() ? "" : ": a release needs ", absl::StrJoin(parts, " and "));
 }
 
 std::string ReleaseCommand(const v1::ConfigDraft& draft, const v1::ConfigDemands& demands) {

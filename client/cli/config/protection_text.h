@@ -12,7 +12,7 @@ namespace cairn::client {
 
 // "review, bake 5m, pipeline deploy".
 std::string ProtectionText(const v1::ConfigProtection& protection);
-// "by acme/prod: your next release needs a second person and a bake of 5m".
+// "by acme/prod: a release needs a second person and a bake of 5m".
 std::string DemandsText(const v1::ConfigDemands& demands);
 // The command that releases exactly this revision of the draft.
 std::string ReleaseCommand(const v1::ConfigDraft& draft, const v1::ConfigDemands& demands);

@@ -1,5 +1,6 @@
 #include "client/cli/config/publish_requests.h"
 
+#include <algorithm>
 #include <istream>
 #include <map>
 #include <string>
@@ -8,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/arguments.h"
+#include "client/cli/config/config_text.h"
 #include "client/cli/config/large_edits.h"
 #include "client/config_client.h"
 #include "client/terminal/text.h"
@@ -147,7 +149,9 @@ int DraftRollback(Session& session, const EditArguments& arguments, uint64_t to)
     }
   }
   for (const auto& [key, item] : left) item->secret() ? kept.push_back(Quoted(key)) : edit.add_remove(key);
-  *edit.mutable_parents()->mutable_parents() = earlier->release().parents();
+  if (!std::ranges::equal(earlier->release().parents(), current->release().parents(), {}, ParentText,
+                          ParentText))
+    *edit.mutable_parents()->mutable_parents() = earlier->release().parents();
   if (earlier->release().schema() != current->release().schema())
     edit.set_schema(earlier->release().schema());
   if (!kept.empty()) session.Note("these secrets stay as they are now: " + absl::StrJoin(kept, ", "));

@@ -66,6 +66,11 @@ CALLS = {
     "GetRollout": ("config/rollout", "config read", {}),
     "ListConfigClients": ("config/clients", "config read", {}),
     "ListConfigs": ("config/list", None, {}),
+    # tests/integration/config/test_protection.py checks who may make these four calls.
+    "ListProtections": ("config/protections", None, {}),
+    "ListWaitingDrafts": ("config/waiting-drafts", None, {}),
+    "Protect": ("config/protect", None, {"protection": {"scope": SHOP, "review": True}}),
+    "Unprotect": ("config/unprotect", None, {"scope": SHOP}),
     "EditDraft": ("config/edit-draft", "config draft", {"edit": setting("b")}),
     "GetDraft": ("config/draft", "config draft", {}),
     "RebaseDraft": ("config/rebase-draft", "config draft", {}),

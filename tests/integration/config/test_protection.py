@@ -1,6 +1,7 @@
 """Protected namespaces, with real members, logins and the command line. docs/protection.md has the rules."""
 
 import shlex
+import time
 
 import pytest
 from harness import wait_until
@@ -287,7 +288,81 @@ def test_only_one_undo_is_free(tenant, options):
     assert "as an undo" in tenant.cairn["ann"]("config", "rollback", tenant.shop, 2, *options)
     tenant.api["ann"].Publish(**tenant.draft("ann", pool=5))  # An equal release hides no undo.
     for to in (3, 1):
-        assert "only one is free" in tenant.cairn["ann"]("config", "rollback", tenant.shop, to, *options, code=1)
+        assert "The last change was an undo" in tenant.cairn["ann"]("config", "rollback", tenant.shop, to, *options, code=1)
+
+
+@pytest.mark.parametrize("parent_changes", [False, True])
+def test_an_undo_follows_a_parent_again_only_if_it_has_not_changed(tenant, parent_changes):
+    base = f"{tenant.name}/lib/base"
+    tenant.publish(base, pool=5)
+    for pin in (0, 1):
+        parents = {"parents": [{"namespace": base, "release": pin}]}
+        tenant.api["root"].Publish(namespace=tenant.shop, edit={"parents": parents})
+    tenant.protect()
+    if parent_changes:
+        tenant.api["ann"].Publish(namespace=base, edit=edit_of(pool=999))
+    printed = tenant.cairn["ann"]("config", "rollback", tenant.shop, 1, code=int(parent_changes))
+    assert (f"the parent {base} has changed" if parent_changes else "as an undo") in printed
+    assert tenant.values() == {"pool": "5"}
+
+
+def test_a_new_parent_must_not_change_after_the_review(tenant):
+    base = f"{tenant.name}/lib/base"
+    tenant.publish(base, pool=5)
+    tenant.publish(other=1)
+    tenant.protect(min_bake_s=0)
+
+    def drafted():
+        target, parents = {"namespace": tenant.shop, "draft": "next"}, {"parents": [{"namespace": base}]}
+        draft = tenant.api["ann"].EditDraft(**target, edit={"parents": parents}).draft
+        return ["config", "publish", tenant.shop, "next", "--draft-revision", draft.revision]
+
+    reviewed = drafted()
+    tenant.api["ann"].Publish(namespace=base, edit=edit_of(pool=999))
+    assert f"the new parent {base} has changed" in tenant.cairn["bob"](*reviewed, code=1)
+    tenant.cairn["bob"](*drafted())
+    assert tenant.values() == {"other": "1", "pool": "999"}
+
+
+def test_a_reviewer_sees_whole_lines_and_is_told_of_a_stale_draft(tenant):
+    tenant.publish(list="a" * 3000 + "old")
+    tenant.draft("ann", list="a" * 3000 + "new")
+    tenant.publish(other=1)
+    tenant.protect()
+    shown = tenant.cairn["bob"]("config", "draft", "show", tenant.shop, "next")
+    assert "aaanew\n" in shown and "next: cairn config draft rebase" in shown
+
+
+def test_a_pipelines_repair_does_not_use_up_the_undo(tenant):
+    with_two_releases(tenant)
+    plan = {"bake_s": 1, "repair": True}
+    tenant.api["deploy"].Publish(namespace=tenant.shop, edit=edit_of(pool=4), rollout=plan)
+    time.sleep(1.1)  # allowed-sleep: a promotion before the bake has passed would count as the undo
+    complete = lambda: outcome(tenant.api["bob"].PromoteRollout, namespace=tenant.shop, complete=True)  # noqa: E731
+    wait_until(lambda: tenant.values()["pool"] == "4" or complete() == OK, SECONDS, "the repair")
+    assert "as an undo" in tenant.cairn["ann"]("config", "rollback", tenant.shop, 2)
+
+
+def test_a_bad_schema_does_not_block_its_undo(tenant):
+    tenant.publish(pool=5)
+    tenant.api["root"].Publish(namespace=tenant.shop, edit=edit_of(extra=1) | {"schema": '{"required": ["extra"]}'})
+    tenant.protect()
+    tenant.cairn["ann"]("config", "rollback", tenant.shop, 1)
+    assert tenant.values() == {"pool": "5"}
+
+
+def test_a_first_shared_source_bakes_for_an_application_that_runs_on_its_defaults(tenant):
+    tenant.publish(f"{tenant.name}/default/cart", pool=5)
+    tenant.protect(review=False, scope=f"{tenant.name}/prod")
+    assert "a bake" in tenant.cairn["ann"]("config", "set", f"{tenant.name}/prod/application", "pool", 0, code=1)
+    tenant.cairn["ann"]("config", "set", f"{tenant.name}/prod/search", "pool", 0)
+
+
+def test_protecting_a_namespace_without_history_warns(tenant):
+    tenant.publish(pool=5)
+    tenant.api["root"].SetRetention(namespace=tenant.shop, retention={"releases": 1})
+    (warning,) = tenant.api["root"].Protect(protection={"scope": tenant.shop, "review": True}).warnings
+    assert "nobody can undo" in warning
 
 
 def test_a_promoted_undo_is_used_up_too(tenant):

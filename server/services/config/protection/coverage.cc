@@ -73,7 +73,10 @@ bool IsUnreadAndNew(const ConfigCatalog& catalog, const std::string& name) {
     return !has_release(absl::StrCat(own.tenant, "/", formats::kDefaultProfile, "/", own.application));
   bool has_reader = false;
   VisitTenant(catalog.namespaces(), own.tenant, [&](const std::string& other, const ConfigNamespace& found) {
-    has_reader = has_reader || (found.head.current() != 0 && own.IsSourceOf(ScopeParts(other)));
+    ScopeParts reader(other);
+    // An application can run in any environment on its defaults.
+    if (reader.is_for_all_profiles()) reader.environment = own.environment;
+    has_reader = has_reader || (found.head.current() != 0 && own.IsSourceOf(reader));
   });
   return !has_reader;
 }
@@ -105,37 +108,60 @@ std::vector<Cover> Coverage::CoversByName(const std::string& name) const {
   return covers;
 }
 
-// This walks up from the children, because a pinned release can follow a parent that its namespace has since
-// dropped. Only the pinned release's record then knows that parent.
+// A pinned release can follow a parent that its namespace has since dropped. Only its record knows that
+// parent.
+std::set<std::string> Coverage::FollowedAncestors(std::vector<v1::ConfigParent> parents) const {
+  const auto follow = [&parents](const auto& more) {
+    parents.insert(parents.end(), more.begin(), more.end());
+  };
+  std::set<std::pair<std::string, uint64_t>> seen;
+  std::set<std::string> followed;
+  while (!parents.empty()) {
+    const ReleaseName parent{parents.back().namespace_(), parents.back().release()};
+    parents.pop_back();
+    if (!seen.emplace(parent.name_space, parent.number).second) continue;
+    if (parent.number != 0) {
+      if (const Releases::RecordPtr pinned = releases_.Record(parent)) follow(pinned->parents());
+      continue;
+    }
+    followed.insert(parent.name_space);
+    if (const ConfigNamespace* found = catalog_.Find(parent.name_space)) {
+      follow(found->head.parents());
+      follow(found->head.target_parents());
+    }
+  }
+  return followed;
+}
+
 void Coverage::IndexParents() {
   indexed_ = catalog_.protections_revision();
   inherited_.clear();
-  std::set<std::tuple<const v1::ConfigProtection*, std::string, uint64_t>> seen;
-  std::vector<v1::ConfigParent> next;
-  const auto follow = [&next](const auto& parents) {
-    next.insert(next.end(), parents.begin(), parents.end());
-  };
   for (const auto& [child, name_space] : catalog_.namespaces()) {
-    if (name_space.head.parents().empty() && name_space.head.target_parents().empty()) continue;
-    for (const Cover& cover : CoversByName(child)) {
-      follow(name_space.head.parents());
-      follow(name_space.head.target_parents());
-      while (!next.empty()) {
-        const ReleaseName parent{next.back().namespace_(), next.back().release()};
-        next.pop_back();
-        if (!seen.emplace(cover.protection, parent.name_space, parent.number).second) continue;
-        if (parent.number != 0) {
-          if (const Releases::RecordPtr pinned = releases_.Record(parent)) follow(pinned->parents());
-          continue;
-        }
-        inherited_[parent.name_space].try_emplace(cover.protection->scope(), child);
-        if (const ConfigNamespace* found = catalog_.Find(parent.name_space)) {
-          follow(found->head.parents());
-          follow(found->head.target_parents());
-        }
-      }
+    const internal::ConfigHead& head = name_space.head;
+    if (head.parents().empty() && head.target_parents().empty()) continue;
+    const std::vector<Cover> covers = CoversByName(child);
+    if (covers.empty()) continue;
+    std::vector<v1::ConfigParent> parents(head.parents().begin(), head.parents().end());
+    parents.insert(parents.end(), head.target_parents().begin(), head.target_parents().end());
+    for (const std::string& ancestor : FollowedAncestors(std::move(parents))) {
+      for (const Cover& cover : covers) inherited_[ancestor].try_emplace(cover.protection->scope(), child);
     }
   }
+}
+
+std::string Coverage::NewParentChangedSince(const std::vector<v1::ConfigParent>& before,
+                                            const std::vector<v1::ConfigParent>& after,
+                                            int64_t revision) const {
+  const std::set<std::string> followed_already = FollowedAncestors(before);
+  for (const std::string& name : FollowedAncestors(after)) {
+    const ConfigNamespace* found = catalog_.Find(name);
+    if (found == nullptr || followed_already.contains(name)) continue;
+    const Releases::RecordPtr current = releases_.Record({name, found->head.current()});
+    if (found->head.rollout().mod_revision() > revision ||
+        (current != nullptr && current->revision() > revision))
+      return name;
+  }
+  return "";
 }
 
 }  // namespace cairn::server

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,8 +41,13 @@ class Coverage {
 
   // Returns each protection once. Those that have the namespace in their scope come first.
   std::vector<Cover> ProtectionsOf(const std::string& name);
+  // Returns a namespace that only `after` follows, directly or not, and that has changed since `revision`.
+  // No protection of the child has judged that change. Returns "" if there is none.
+  std::string NewParentChangedSince(const std::vector<v1::ConfigParent>& before,
+                                    const std::vector<v1::ConfigParent>& after, int64_t revision) const;
 
  private:
+  std::set<std::string> FollowedAncestors(std::vector<v1::ConfigParent> parents) const;
   std::vector<Cover> CoversByName(const std::string& name) const;
   void IndexParents();
 

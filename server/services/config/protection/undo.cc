@@ -85,7 +85,8 @@ Undo FindUndo(Releases& releases, const std::string& name, const internal::Confi
     if (earlier == nullptr) break;
     const Candidate before = CandidateOf(earlier.get()), after = CandidateOf(later.get());
     if (!record->keeps_values() && !HasSameContent(before, after, are_equal)) {
-      if (GoesBackTo(before, wanted, current, has_passed_secrets, are_equal)) return {.fits = true};
+      if (GoesBackTo(before, wanted, current, has_passed_secrets, are_equal))
+        return {.fits = true, .undone_revision = record->revision()};
       const bool is_rotation = DiffersOnlyInSecrets(before, after, are_equal);
       if (!is_rotation || !has_passed_secrets)
         undo = {.release = record->base(), .must_keep_secrets = has_passed_secrets};

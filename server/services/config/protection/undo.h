@@ -20,11 +20,13 @@ using SecretsAreEqual = absl::FunctionRef<bool(const v1::ConfigItem&, const v1::
 bool HasSameContent(const Candidate& a, const Candidate& b, SecretsAreEqual are_equal);
 
 struct Undo {
-  bool fits = false;  // The wanted content is an undo.
-  // The others describe the undo that would be possible instead.
-  uint64_t release = 0;            // to go back to; 0: there is none
-  bool must_keep_secrets = false;  // They have changed since the release that it undoes.
-  bool is_used_up = false;         // The last change was an undo.
+  bool fits = false;            // The wanted content is an undo.
+  int64_t undone_revision = 0;  // of the release that it undoes
+  // If it is not, these fields describe the undo that is possible.
+  uint64_t release = 0;             // to go back to; 0: there is none
+  bool must_keep_secrets = false;   // They have changed since the release that it undoes.
+  bool is_used_up = false;          // The last change was an undo.
+  std::string changed_parent = {};  // The undo would follow this parent again, which has changed since.
 };
 
 Undo FindUndo(Releases& releases, const std::string& name, const internal::ConfigHead& head,

@@ -64,9 +64,16 @@ std::optional<UnmetRule> CheckReview(const ProtectionFacts& facts, const Protect
                          ? absl::StrCat("cairn config draft restart ", draft, ", and repeat its edits")
                          : "ask another person to run cairn config draft show " + draft};
   }
+  if (!change.changed_parent.empty()) {
+    return UnmetRule{
+        cover,
+        absl::StrCat("the new parent ", change.changed_parent, " has changed since the draft's last edit"),
+        "ask an editor to set the draft's parents again, or to pin a release, and review it again"};
+  }
   if (change.reviewed_revision != 0) return std::nullopt;
-  return UnmetRule{cover, "you must name the revision of the draft that you have reviewed",
-                   absl::StrCat("cairn config draft show ", draft, " prints the changes and the command")};
+  return UnmetRule{
+      cover, "you must name the revision of the draft that you have reviewed",
+      absl::StrCat("read cairn config draft show ", draft, ", and pass its revision as --draft-revision")};
 }
 
 std::optional<UnmetRule> CheckBake(const ProtectionFacts& facts, const ProtectedChange& change) {
@@ -128,7 +135,11 @@ absl::Status RefuseByProtection(const ProtectionFacts& facts, const ProtectedCha
   std::string text = absl::StrCat(facts.name, " is protected by ", unmet.cover->protection->scope(),
                                   CauseOf(*unmet.cover), ": ", unmet.rule);
   if (change.restores != 0 && undo.is_used_up)
-    absl::StrAppend(&text, ". The last change was an undo, and only one is free");
+    absl::StrAppend(&text,
+                    ". The last change was an undo, so going back again needs the same as any release");
+  if (!undo.changed_parent.empty())
+    absl::StrAppend(&text, ". This is no undo, because the parent ", undo.changed_parent,
+                    " has changed meanwhile");
   absl::StrAppend(&text, kBeforeNextStep);
   if (change.restores != 0 && undo.release != 0) {
     absl::StrAppend(&text, "to undo only the last change, run cairn config rollback ", facts.name, " ",
@@ -152,7 +163,10 @@ absl::StatusOr<internal::ConfigClearance> JudgeProtectedChange(const ProtectionF
   const std::optional<UnmetRule> unmet = FindUnmetRule(facts, change);
   if (!unmet.has_value()) return clearance;
   const Undo undo = change.find_undo();
-  clearance.set_undo(undo.fits);
+  // A pipeline makes a repair of each revert by itself. If only that is amiss, one person can still go back.
+  ProtectedChange without_repair = change;
+  without_repair.is_repair = false;
+  clearance.set_undo(undo.fits && FindUnmetRule(facts, without_repair).has_value());
   if (undo.fits) return clearance;
   if (change.emergency.empty()) return RefuseByProtection(facts, change, *unmet, undo);
   clearance.mutable_emergency()->set_reason(change.emergency);
@@ -171,8 +185,7 @@ v1::ConfigDemands DemandsOf(const ProtectionFacts& facts) {
 std::string ReviewObstacle(const internal::ConfigPerson& caller, const internal::ConfigEditors* editors) {
   if (editors == nullptr)
     return "the draft's editors are unknown, because it was written without a login, before the upgrade, or "
-           "by "
-           "more than 16 people";
+           "by more than 16 people";
   if (caller.user().empty()) return "the second person must log in";
   for (const internal::ConfigPerson& editor : editors->persons()) {
     if (!MayBeSamePerson(editor, caller)) continue;

@@ -37,6 +37,7 @@ struct ProtectedChange {
   std::string draft = {};
   int64_t reviewed_revision = 0;
   const internal::ConfigEditors* editors = nullptr;  // null: unknown
+  std::string changed_parent = {};  // The draft adds this parent, which has changed since its last edit.
   uint64_t restores = 0;
   uint32_t bake_s = 0;
   bool is_repair = false;

@@ -52,9 +52,16 @@ void ProtectionChecks::CompareWithHistory(const Caller& caller, const std::strin
     return secrets_.KnowsEqual(caller, name, a, b);
   };
   change->keeps_values = HasSameContent(before, after, are_equal);
-  change->find_undo = [this, name, &after, are_equal] {
-    return FindUndo(store_.releases(), name, store_.catalog().HeadOf(name), after, are_equal);
+  change->find_undo = [this, name, parents = before.parents, &after, are_equal] {
+    Undo undo = FindUndo(store_.releases(), name, store_.catalog().HeadOf(name), after, are_equal);
+    if (undo.fits)
+      undo.changed_parent = coverage_.NewParentChangedSince(parents, after.parents, undo.undone_revision);
+    if (!undo.changed_parent.empty()) undo.fits = false;
+    return undo;
   };
+  if (change->reviewed_revision != 0)
+    change->changed_parent =
+        coverage_.NewParentChangedSince(before.parents, after.parents, change->reviewed_revision);
 }
 
 std::vector<std::string> ProtectionChecks::WarnOfNewParents(const ProtectionFacts& facts,

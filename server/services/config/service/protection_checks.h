@@ -27,7 +27,7 @@ class ProtectionChecks : public ServicePart {
   // Gives the command its clearance, or returns the protection's refusal. `author` is what the client sent.
   absl::Status Clear(ProtectionFacts facts, const std::string& author, const ProtectedChange& change,
                      internal::ConfigClearance* clearance) const;
-  // Sets `keeps_values` and `find_undo`. The change then borrows `after`.
+  // Sets `keeps_values`, `find_undo` and `changed_parent`. The change then borrows `after`.
   void CompareWithHistory(const Caller& caller, const std::string& name, const Candidate& before,
                           const Candidate& after, ProtectedChange* change);
   // Warns of each parent that the release would put under a further protection.

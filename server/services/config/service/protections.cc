@@ -120,6 +120,10 @@ void Protections::WarnOfReach(const std::string& scope, v1::ProtectResponse* res
       if (cover.protection->scope() != scope) continue;
       has_any_inside = has_any_inside || cover.path == Cover::Path::kScope;
       if (cover.path != Cover::Path::kScope) outside.push_back(name);
+      if (name_space.head.retention().releases() == 1 && response->warnings_size() < int{kNamed})
+        response->add_warnings(
+            absl::StrCat(name, " keeps one release, so nobody can undo a change: run cairn config retention ",
+                         name, " --releases 10"));
     }
   }
   if (!has_any_inside) response->add_warnings(scope + " has no namespace yet");

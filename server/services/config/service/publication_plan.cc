@@ -193,9 +193,10 @@ struct Planner : PlanSources {
     plan.warnings.insert(plan.warnings.end(), more.begin(), more.end());
   }
 
-  // A rollback must pass today's schema, and not the one that it restores.
+  // A rollback must pass today's schema, and not the one that it restores. Under a protection, a bad schema
+  // would then block the undo, which is the only change that one person may make.
   static const Candidate& WithSchema(const PublicationPlan& plan) {
-    return plan.restored != nullptr ? plan.before : plan.after;
+    return plan.restored != nullptr && !plan.clearance.undo() ? plan.before : plan.after;
   }
 
   std::shared_ptr<const ReleaseContent> Kept(uint64_t number) const {
