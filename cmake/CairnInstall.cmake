@@ -94,6 +94,7 @@ cairn_install_deploy_file(cli unit cairn-agent.service)
 cairn_install_deploy_file(cli unit cairn-backup.service)
 cairn_install_deploy_file(cli unit cairn-backup-copy.service)
 cairn_install_deploy_file(cli unit cairn-backup-copy.timer)
+cairn_install_deploy_file(cli unit cairn-bridge.service)
 install(FILES ${PROJECT_SOURCE_DIR}/deploy/sysusers/cairn.conf DESTINATION lib/sysusers.d COMPONENT cli)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/deploy/helm/cairn/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/cairn
         COMPONENT cli)

@@ -3,6 +3,7 @@
 #include <array>
 #include <chrono>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -249,8 +250,12 @@ awaitable<HttpAnswer> ClientConnection::Ask(std::string request, size_t body_lim
   }
   auto& message = parser.get();
   if (message.result_int() == 0) Fail(Step::kRead, http::error::bad_status);
-  co_return HttpAnswer{message.result_int(), std::string(message.reason()),
-                       std::string(message[http::field::location]), std::move(message.body())};
+  HttpAnswer answer{message.result_int(), std::string(message.reason()),
+                    std::string(message[http::field::location]), std::move(message.body())};
+  if (body_limit == 0) co_return answer;
+  for (const auto& field : message)
+    answer.headers[absl::AsciiStrToLower(std::string(field.name_string()))] = std::string(field.value());
+  co_return answer;
 }
 
 }  // namespace cairn

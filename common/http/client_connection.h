@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,7 @@ struct HttpAnswer {
 
   unsigned status = 0;  // 0 after a failure
   std::string reason, location, body;
+  std::map<std::string, std::string> headers = {};  // by their names in lower case; only beside a body
 };
 
 class ClientConnection {
@@ -78,6 +80,8 @@ class ClientConnection {
   Async<bool> Read(std::string* bytes);
   // Ends the running call as the time limit would.
   void Cancel();
+  // Replaces the time limit, for example for the next request on a connection that stays open.
+  void StartClock(absl::Duration limit);
 
   // These describe the last call that has failed.
   const Failure& failure() const { return failure_; }
@@ -87,7 +91,6 @@ class ClientConnection {
   const server::NameLookups::Lookup* lookup() const { return lookup_.get(); }
 
  private:
-  void StartClock(absl::Duration limit);
   // Returns false.
   bool Fail(Step step, const boost::system::error_code& error, const std::string& cause = "");
   Async<std::vector<Endpoint>> Resolve(const server::Url& url, std::optional<absl::Duration> own_limit);

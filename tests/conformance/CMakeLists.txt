@@ -15,6 +15,7 @@ add_subdirectory(zookeeper)
 add_subdirectory(spring_reference)
 add_subdirectory(spring_starter)
 add_subdirectory(consul_reference)
+add_subdirectory(bridge)
 add_subdirectory(patroni)
 add_subdirectory(limited)
 

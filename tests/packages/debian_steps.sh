@@ -55,11 +55,11 @@ check_units() {
   echo "== Checking the units"
   # The program only warns about an unknown setting, so it must print nothing.
   succeeds ls /usr/share/cairn/monitoring/{alerts.yaml,dashboard.json}
-  succeeds systemd-analyze verify "$unit" /usr/lib/systemd/system/cairn-{agent,backup,backup-copy}.service \
+  succeeds systemd-analyze verify "$unit" /usr/lib/systemd/system/cairn-{agent,backup,backup-copy,bridge}.service \
     /usr/lib/systemd/system/cairn-backup-copy.timer
   [ -z "$output" ] || fail "systemd-analyze verify: $output"
   [ "$(systemctl is-enabled cairnd)" = disabled ] || fail "the installation enabled cairnd"
-  succeeds systemctl enable cairnd cairn-agent cairn-backup cairn-backup-copy.timer
+  succeeds systemctl enable cairnd cairn-agent cairn-backup cairn-backup-copy.timer cairn-bridge
 }
 
 check_manuals() {

@@ -89,7 +89,7 @@ def test_the_archive_creates_the_users_of_its_units(archive, tmp_path):
     (tmp_path / "etc").mkdir()
     run("systemd-sysusers", f"--root={tmp_path}")
     users = {line.partition(":")[0] for line in (tmp_path / "etc/passwd").read_text().splitlines()}
-    assert users == {"cairn", "cairn-agent", "cairn-backup"}
+    assert users == {"cairn", "cairn-agent", "cairn-backup", "cairn-bridge"}
 
 
 def test_a_library_without_a_package_stops_the_release(tmp_path):

@@ -15,6 +15,7 @@ COMPONENTS = {
         "lib/systemd/system/cairn-backup.service",
         "lib/systemd/system/cairn-backup-copy.service",
         "lib/systemd/system/cairn-backup-copy.timer",
+        "lib/systemd/system/cairn-bridge.service",
         "share/cairn/proto/cairn/v1/registry.proto",
         "share/cairn/proto/etcd/rpc.proto",
         "share/bash-completion/completions/cairn",

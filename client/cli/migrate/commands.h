@@ -1,4 +1,4 @@
-// The commands of `cairn` for a move from etcd.
+// The commands of `cairn` for a move from etcd, Consul or Eureka.
 #ifndef CAIRN_CLIENT_CLI_MIGRATE_COMMANDS_H_
 #define CAIRN_CLIENT_CLI_MIGRATE_COMMANDS_H_
 
@@ -7,7 +7,12 @@
 
 namespace cairn::client {
 
-void AddMigrateCommands(CLI::App& app, Action* action);  // migrate compare
+void AddMigrateCommands(CLI::App& app, Action* action);
+
+// Its parts.
+void AddCompareCommand(CLI::App& migrate, Action* action);
+void AddBridgeCommand(CLI::App& migrate, Action* action);
+void AddProgressCommands(CLI::App& migrate, Action* action);  // status, finish
 
 }  // namespace cairn::client
 

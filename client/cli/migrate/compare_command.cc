@@ -1,6 +1,5 @@
-// `cairn migrate compare`: its options, the login to the source, and the printed result.
+// `cairn migrate compare`: its options and the printed result.
 #include <cstdint>
-#include <cstdlib>
 #include <memory>
 #include <ostream>
 #include <string>
@@ -10,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/migrate/commands.h"
 #include "client/cli/migrate/comparison.h"
+#include "client/cli/migrate/source_login.h"
 #include "client/endpoint.h"
 #include "client/error.h"
 #include "client/terminal/runs.h"
@@ -21,41 +21,16 @@ namespace {
 
 struct CompareArguments {
   std::string endpoints;
-  std::string user;  // NAME or NAME:PASSWORD
-  std::string ca_file;
-  std::string cert_file;
-  std::string key_file;
+  SourceLogin login;
 };
 
-absl::Status ReadSourceLogin(Session& session, const std::string& user, ClientOptions* options) {
-  if (user.empty()) return absl::OkStatus();
-  const size_t colon = user.find(':');
-  options->user = user.substr(0, colon);
-  const std::string name = Printable(options->user);
-  const char* variable = std::getenv("CAIRN_FROM_PASSWORD");
-  if (colon != std::string::npos) {
-    options->password = user.substr(colon + 1);
-  } else if (variable != nullptr && *variable != '\0') {
-    options->password = variable;
-  } else if (session.interactive()) {
-    options->password =
-        session.AskPassword(absl::StrCat("Password of ", name, " in the source: ")).value_or("");
-  }
-  if (!options->password.empty()) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "user ", name, " needs a password: set CAIRN_FROM_PASSWORD, or write --from-user NAME:PASSWORD"));
-}
-
 absl::StatusOr<std::unique_ptr<Client>> ConnectToSource(Session& session, const CompareArguments& arguments) {
-  ClientOptions options;
-  options.endpoints = SplitEndpoints(arguments.endpoints);
-  options.timeout = session.client().options().timeout;
-  options.starts_with_first_endpoint = true;
-  options.ca_file = arguments.ca_file;
-  options.cert_file = arguments.cert_file;
-  options.key_file = arguments.key_file;
-  if (absl::Status status = ReadSourceLogin(session, arguments.user, &options); !status.ok()) return status;
-  return Client::Create(options);
+  absl::StatusOr<ClientOptions> options = OptionsOfSource(session, arguments.login);
+  if (!options.ok()) return options.status();
+  options->endpoints = SplitEndpoints(arguments.endpoints);
+  options->timeout = session.client().options().timeout;
+  options->starts_with_first_endpoint = true;
+  return Client::Create(*options);
 }
 
 std::string NextStepOfComparison(const absl::Status& status, bool is_of_source) {
@@ -138,12 +113,9 @@ int RunComparison(Session& session, const CompareArguments& arguments) {
 
 }  // namespace
 
-void AddMigrateCommands(CLI::App& app, Action* action) {
-  CLI::App* migrate = app.add_subcommand("migrate", "Check a move from etcd");
-  migrate->require_subcommand(1);
-  migrate->footer("Example:\n  cairn migrate compare --from 10.0.0.20:2379");
+void AddCompareCommand(CLI::App& migrate, Action* action) {
   CLI::App* compare =
-      migrate->add_subcommand("compare", "Compare this cluster with the cluster that it was copied from");
+      migrate.add_subcommand("compare", "Compare this cluster with the cluster that it was copied from");
   compare->footer(
       "Stop all writers, and let their short leases expire before you save the snapshot.\n"
       "The command compares each key's value, revisions, version and lease, and then the leases,\n"
@@ -158,17 +130,7 @@ void AddMigrateCommands(CLI::App& app, Action* action) {
   compare->add_option("--from", arguments->endpoints, "The source's members, separated by commas")
       ->type_name("ENDPOINTS")
       ->required();
-  compare
-      ->add_option("--from-user", arguments->user, "Log in to the source as this user (CAIRN_FROM_PASSWORD)")
-      ->type_name("NAME[:PASSWORD]");
-  compare
-      ->add_option("--from-cacert", arguments->ca_file,
-                   "The authority that has signed the source's certificates")
-      ->type_name("FILE");
-  compare->add_option("--from-cert", arguments->cert_file, "The client certificate for the source")
-      ->type_name("FILE");
-  compare->add_option("--from-key", arguments->key_file, "The private key of that certificate")
-      ->type_name("FILE");
+  AddSourceLoginOptions(compare, &arguments->login);
   Runs(compare, action, arguments, RunComparison);
 }
 

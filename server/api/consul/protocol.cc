@@ -1,6 +1,7 @@
 // Consul's HTTP API, on the client port and on ports of its own.
 #include "server/api/shared/protocol.h"
 
+#include "server/api/consul/bridge_findings.h"
 #include "server/api/consul/consul_door.h"
 #include "server/api/consul/consul_store.h"
 #include "server/api/consul/lock_findings.h"
@@ -81,7 +82,9 @@ class ConsulApi final : public Api {
     AddProxyFinding(catalog_->unknown_proxies().Recent(kernel.loop().Now()), out);
     // A member that is behind would name what others have long removed.
     if (!context_.registry.ready() || kernel.StateAgeBound() >= kConsulMaxAge) return done();
-    AddServiceFindings(context_.registry, kernel.VisibleTo(caller, internal::SERVICE_READ).Untracked(), out);
+    const Visible visible = kernel.VisibleTo(caller, internal::SERVICE_READ).Untracked();
+    AddServiceFindings(context_.registry, visible, out);
+    AddBridgeFindings(context_.registry, visible, out);
     AddLockFindings({kernel, context_.member, context_.options.advertise_client_urls.front().ToString(),
                      context_.users().enabled()},
                     caller, out, std::move(done));

@@ -18,7 +18,7 @@ from harness.etcd_files import history_of, present_of, write_history
 from harness.pages import contains, read_steps
 
 MACHINES = ("m1", "m2", "m3")
-STEPS = read_steps((SOURCE_ROOT / "docs" / "migration.md").read_text(), MACHINES)
+STEPS = read_steps((SOURCE_ROOT / "docs" / "migration.md").read_text(), (*MACHINES, "consul", "eureka"))
 CONSUL_KEYS = ["app/", "app/db/url", "a space", "q?x=1&y#z", "100%", "p%2Fq", "größe/键", "a//b", "a/../c"]
 
 

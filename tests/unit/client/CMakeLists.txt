@@ -1,5 +1,6 @@
 cairn_test(client_test
   SOURCES
+    bridge/plan_test.cc
     cli/plan/capacity_test.cc
     cairn/cli_test.cc
     cairn/command_groups_test.cc

@@ -136,7 +136,8 @@ void ExpectOneCluster(const std::filesystem::path& folder, size_t size) {
 
 // Five failures in ten seconds are enough for systemd to give a unit up, unless it says otherwise.
 TEST(DeployFilesTest, UnitsAreStartedAgainHoweverOftenTheyFail) {
-  for (const char* unit : {"cairnd.service", "cairn-agent.service", "cairn-backup.service"}) {
+  for (const char* unit :
+       {"cairnd.service", "cairn-agent.service", "cairn-backup.service", "cairn-bridge.service"}) {
     std::ostringstream text;
     text << std::ifstream(kDeploy / unit).rdbuf();
     const std::string head = text.str().substr(0, text.str().find("\n[Service]"));

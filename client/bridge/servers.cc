@@ -1,0 +1,261 @@
+#include "client/bridge/servers.h"
+
+#include <algorithm>
+#include <chrono>
+#include <mutex>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "boost/asio/co_spawn.hpp"
+#include "client/credential_files.h"
+#include "common/http/client_connection.h"
+#include "common/http/client_tls.h"
+#include "common/message_text.h"
+
+namespace cairn::client::bridge {
+namespace {
+
+namespace asio = boost::asio;
+using TlsContext = std::shared_ptr<asio::ssl::context>;
+
+constexpr size_t kBodyLimit = size_t{256} << 20;
+constexpr absl::Duration kConnectLimit = absl::Seconds(3), kTlsFilesAge = absl::Seconds(30);
+constexpr std::chrono::milliseconds kStopLatency(100);
+
+// One connection, with the loop that its caller's thread runs.
+class Link {
+ public:
+  Link(size_t server, const server::Url& url, TlsContext tls)
+      : server_(server), tls_(std::move(tls)), route_{.url = url, .tls = tls_.get()} {}
+
+  size_t server() const { return server_; }
+  bool is_late() const { return connection_.is_late(); }
+
+  absl::StatusOr<HttpAnswer> Ask(const std::string& request, absl::Duration limit,
+                                 const std::atomic<bool>& stop) {
+    std::optional<HttpAnswer> answer;
+    io_.restart();
+    asio::co_spawn(io_, Exchange(request, limit),
+                   [&answer](const std::exception_ptr&, HttpAnswer got) { answer = std::move(got); });
+    while (!answer.has_value()) {
+      io_.run_one_for(kStopLatency);
+      if (stop) connection_.Cancel();
+    }
+    if (answer->status == 0) return absl::UnavailableError(connection_.Problem());
+    return *std::move(answer);
+  }
+
+ private:
+  asio::awaitable<HttpAnswer> Exchange(const std::string& request, absl::Duration limit) {
+    if (!is_open_) is_open_ = co_await connection_.Open(route_);
+    if (!is_open_) co_return HttpAnswer();
+    connection_.StartClock(limit);
+    co_return co_await connection_.Ask(request, kBodyLimit);
+  }
+
+  const size_t server_;
+  const TlsContext tls_;
+  const ClientConnection::Route route_;
+  asio::io_context io_{1};
+  server::NameLookups names_{io_, 1};
+  ClientConnection connection_{io_.get_executor(), names_, kConnectLimit};
+  bool is_open_ = false;
+};
+
+absl::Status JudgeAnswer(const Request& request, const HttpAnswer& answer) {
+  const bool is_read = std::string_view(request.method) == "GET";
+  const auto leader = answer.headers.find("x-consul-knownleader");
+  if (is_read && (answer.headers.contains("x-cairn-stale-ms") ||
+                  (leader != answer.headers.end() && leader->second == "false")))
+    return absl::UnavailableError("it has no leader, so its list may be old");
+  if (answer.passes() || (answer.status == 404 && request.accepts_not_found)) return absl::OkStatus();
+  constexpr size_t kShownBytes = 200;
+  const std::string shown(absl::StripAsciiWhitespace(answer.body.substr(0, kShownBytes)));
+  const std::string text = absl::StrCat("HTTP ", answer.status, " for ", request.method, " ", request.path,
+                                        shown.empty() ? "" : ": ", MessageText(shown));
+  if (answer.status == 401 || answer.status == 403) return absl::PermissionDeniedError(text);
+  if (answer.status < 500 && answer.status != 429 && answer.status != 408)
+    return absl::InvalidArgumentError(text);
+  // Consul answers 500 to a registration that it finds invalid, and also while it has no leader.
+  const bool may_be_refusal = answer.status == 500 && !is_read && !absl::StrContains(answer.body, "leader");
+  return may_be_refusal ? absl::InternalError(text) : absl::UnavailableError(text);
+}
+
+class HttpServers final : public Servers {
+ public:
+  HttpServers(ServerOptions options, std::vector<server::CheckUrl> urls, const std::atomic<bool>& stop)
+      : options_(std::move(options)), urls_(std::move(urls)), stop_(stop) {}
+
+  absl::StatusOr<Answer> Ask(const Request& request) override {
+    std::vector<std::string> problems;
+    const size_t first = current_;
+    for (size_t tried = 0; tried < urls_.size(); ++tried) {
+      size_t server = (first + tried) % urls_.size();
+      absl::StatusOr<HttpAnswer> answer = AskServer(server, request);
+      const absl::Status status = answer.ok() ? JudgeAnswer(request, *answer) : answer.status();
+      if (status.ok())
+        return Answer{answer->status, std::move(answer->body), std::move(answer->headers), server};
+      problems.push_back(absl::StrCat(urls_[server].ToString(), ": ", status.message()));
+      if (!absl::IsUnavailable(status)) return absl::Status(status.code(), problems.back());
+      current_.compare_exchange_strong(server, (server + 1) % urls_.size());
+    }
+    return absl::UnavailableError(absl::StrJoin(problems, "; "));
+  }
+
+  std::vector<std::string> addresses() const override {
+    std::vector<std::string> addresses;
+    addresses.reserve(urls_.size());
+    for (const server::CheckUrl& url : urls_) addresses.push_back(url.HostPort());
+    return addresses;
+  }
+
+  // Returns the header's line, or "" without a login.
+  absl::StatusOr<std::string> LoginFor(const server::CheckUrl& url) const {
+    if (!url.credentials.empty() || !options_.user.empty()) {
+      const std::string pair =
+          url.credentials.empty() ? absl::StrCat(options_.user, ":", options_.password) : url.credentials;
+      return absl::StrCat("Authorization: Basic ", absl::Base64Escape(pair), "\r\n");
+    }
+    if (options_.token_file.empty()) return "";
+    absl::StatusOr<std::string> token = ReadCredentialFile("token", options_.token_file);
+    if (!token.ok()) return token;
+    if (token->starts_with("\xef\xbb\xbf")) token->erase(0, 3);
+    absl::StripAsciiWhitespace(&*token);
+    if (token->empty() || !std::ranges::all_of(*token, absl::ascii_isgraph))
+      return absl::InvalidArgumentError(
+          absl::StrCat("the token file ", options_.token_file, " must hold one token"));
+    return absl::StrCat("Authorization: Bearer ", *token, "\r\n");
+  }
+
+  // While the files are being replaced, it returns the last good context.
+  absl::StatusOr<TlsContext> Tls() {
+    const std::scoped_lock lock(mutex_);
+    if (absl::Now() - tls_read_at_ < kTlsFilesAge) return tls_;
+    absl::StatusOr<TlsContext> fresh = ReadTlsFiles();
+    if (!fresh.ok() && tls_ == nullptr) return fresh;
+    if (fresh.ok()) tls_ = *std::move(fresh);
+    tls_read_at_ = absl::Now();
+    return tls_;
+  }
+
+ private:
+  absl::StatusOr<TlsContext> ReadTlsFiles() const {
+    const absl::Status checked = CheckTlsFiles({options_.ca_file, options_.cert_file, options_.key_file});
+    if (!checked.ok()) return checked;
+    const absl::StatusOr<std::string> authorities =
+        options_.ca_file.empty() ? "" : ReadCredentialFile("CA", options_.ca_file);
+    if (!authorities.ok()) return authorities.status();
+    auto context = std::make_shared<asio::ssl::context>(ClientTls(/*verifies=*/true, *authorities));
+    SSL_CTX* const native = context->native_handle();
+    if (!options_.cert_file.empty() &&
+        (SSL_CTX_use_certificate_chain_file(native, options_.cert_file.c_str()) != 1 ||
+         SSL_CTX_use_PrivateKey_file(native, options_.key_file.c_str(), SSL_FILETYPE_PEM) != 1))
+      return absl::InvalidArgumentError(
+          absl::StrCat("cannot use the certificate ", options_.cert_file, " with its key"));
+    return context;
+  }
+
+  absl::StatusOr<HttpAnswer> AskServer(size_t server, const Request& request) {
+    const server::CheckUrl& url = urls_[server];
+    const absl::StatusOr<std::string> login = LoginFor(url);
+    if (!login.ok()) return absl::UnavailableError(login.status().message());
+    const std::string text =
+        absl::StrCat(request.method, " ", url.path, request.path, " HTTP/1.1\r\nHost: ", url.HostHeader(),
+                     "\r\nUser-Agent: cairn-bridge\r\nAccept: application/json\r\n", *login,
+                     request.body.empty() ? "" : "Content-Type: application/json\r\n",
+                     "Content-Length: ", request.body.size(), "\r\n\r\n", request.body);
+    // The server may have closed an idle connection. All requests of the bridge can be repeated.
+    if (std::unique_ptr<Link> idle = TakeIdle(server)) {
+      absl::StatusOr<HttpAnswer> answer = idle->Ask(text, request.time_limit, stop_);
+      if (answer.ok() || idle->is_late()) return Keep(std::move(idle), std::move(answer));
+    }
+    const absl::StatusOr<TlsContext> tls = url.tls ? Tls() : TlsContext();
+    if (!tls.ok()) return tls.status();
+    auto link = std::make_unique<Link>(server, url, *tls);
+    absl::StatusOr<HttpAnswer> answer = link->Ask(text, request.time_limit, stop_);
+    return Keep(std::move(link), std::move(answer));
+  }
+
+  std::unique_ptr<Link> TakeIdle(size_t server) {
+    const std::scoped_lock lock(mutex_);
+    std::erase_if(idle_, [server](const auto& link) { return link->server() != server; });
+    if (idle_.empty()) return nullptr;
+    std::unique_ptr<Link> link = std::move(idle_.back());
+    idle_.pop_back();
+    return link;
+  }
+
+  absl::StatusOr<HttpAnswer> Keep(std::unique_ptr<Link> link, absl::StatusOr<HttpAnswer> answer) {
+    const std::scoped_lock lock(mutex_);
+    if (answer.ok()) {
+      idle_.push_back(std::move(link));
+    } else {
+      idle_.clear();  // A firewall that has dropped this connection has probably dropped the others too.
+    }
+    return answer;
+  }
+
+  const ServerOptions options_;
+  const std::vector<server::CheckUrl> urls_;
+  const std::atomic<bool>& stop_;
+  std::atomic<size_t> current_ = 0;
+  std::mutex mutex_;  // for the rest
+  std::vector<std::unique_ptr<Link>> idle_;
+  TlsContext tls_;
+  absl::Time tls_read_at_ = absl::InfinitePast();
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Servers>> Servers::Create(const ServerOptions& options,
+                                                         const std::atomic<bool>& stop) {
+  std::vector<server::CheckUrl> urls;
+  const bool prefers_tls = !options.ca_file.empty() || !options.cert_file.empty();
+  for (const absl::string_view part : absl::StrSplit(options.urls, ',', absl::SkipWhitespace())) {
+    std::string text(absl::StripAsciiWhitespace(part));
+    if (!absl::StrContains(text, "://")) text.insert(0, prefers_tls ? "https://" : "http://");
+    absl::StatusOr<server::CheckUrl> url = server::ParseCheckUrl(text);
+    if (!url.ok() || url->host.empty() || absl::StrContains(url->path, '?')) {
+      // The parser's error would show a password.
+      return absl::InvalidArgumentError(absl::StrCat(
+          absl::StrContains(text, '@') ? "an address with a login" : QuotedInMessage(text),
+          " is no server's URL: write http://HOST:PORT or https://HOST:PORT, and percent-encode a password"));
+    }
+    url->path.erase(url->path.find_last_not_of('/') + 1);
+    urls.push_back(*std::move(url));
+  }
+  if (urls.empty()) return absl::InvalidArgumentError("a list of servers is empty");
+  auto servers = std::make_unique<HttpServers>(options, urls, stop);
+  absl::Status status = servers->LoginFor(urls.front()).status();
+  if (std::ranges::any_of(urls, &server::Url::tls)) status.Update(servers->Tls().status());
+  if (!status.ok()) return status;
+  return servers;
+}
+
+void InParallel(size_t count, size_t threads, const std::function<void(size_t)>& work) {
+  std::atomic<size_t> next = 0;
+  const auto run = [&] {
+    for (size_t i = next++; i < count; i = next++) work(i);
+  };
+  std::vector<std::jthread> others;
+  for (size_t i = 1; i < std::min(count, threads); ++i) others.emplace_back(run);
+  run();
+}
+
+bool Pause(absl::Duration time, const std::atomic<bool>& stop) {
+  const auto end = std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(time);
+  for (auto now = std::chrono::steady_clock::now(); !stop && now < end;
+       now = std::chrono::steady_clock::now())
+    std::this_thread::sleep_until(std::min(end, now + kStopLatency));
+  return !stop;
+}
+
+}  // namespace cairn::client::bridge

@@ -1,0 +1,49 @@
+// The options that `cairn migrate bridge`, `status` and `finish` share, and the two registries that they
+// name.
+#ifndef CAIRN_CLIENT_CLI_MIGRATE_BRIDGE_ARGUMENTS_H_
+#define CAIRN_CLIENT_CLI_MIGRATE_BRIDGE_ARGUMENTS_H_
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "CLI/CLI.hpp"
+#include "client/bridge/markers.h"
+#include "client/cli/migrate/source_login.h"
+#include "client/terminal/session.h"
+
+namespace cairn::client {
+
+struct BridgeArguments {
+  std::string consul, eureka, to, name, token_file;
+  SourceLogin source;
+  std::vector<std::string> only, except;
+};
+
+void AddBridgeOptions(CLI::App* command, BridgeArguments* arguments);
+
+struct BridgeEnds {
+  bridge::Sides sides() const { return {name, *old, *cairn}; }
+
+  std::string name;
+  bridge::Selection selection;
+  std::unique_ptr<bridge::Registry> old, cairn;
+  std::unique_ptr<bridge::Registry> cairn_for_pulse;  // Its requests go on after `stop`.
+};
+
+// It does not connect yet, so all errors are those of the command line. `stop` is borrowed.
+absl::StatusOr<BridgeEnds> OpenBridgeEnds(Session& session, const BridgeArguments& arguments,
+                                          const std::atomic<bool>& stop);
+
+// The error names the side.
+absl::Status ReadSide(bridge::Registry& registry, bridge::Listing* listing);
+// Also checks that the sides belong together.
+absl::Status ReadBothSides(bridge::Sides* sides);
+
+// Prints the error with a next step, and returns the exit code.
+int FailBridge(Session& session, const absl::Status& status);
+
+}  // namespace cairn::client
+
+#endif  // CAIRN_CLIENT_CLI_MIGRATE_BRIDGE_ARGUMENTS_H_
