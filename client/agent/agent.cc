@@ -34,6 +34,7 @@ Agent::Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log,
       has_cluster_(config.has_cluster),
       dns_config_(config.dns),
       mdns_config_(config.mdns),
+      consul_config_(config.consul),
       registry_(client),
       gossip_(config.gossip ? std::make_unique<GossipLink>(
                                   io, log, config, *config.gossip, [this] { InstancesChanged(); },
@@ -62,7 +63,7 @@ absl::StatusOr<std::unique_ptr<Agent>> Agent::Start(boost::asio::io_context& io,
                                                     AgentLog& log, const AgentConfig& config) {
   if (absl::Status made = MakeDirectory(config.snapshot_dir); !made.ok()) return made;
   std::unique_ptr<Agent> agent(new Agent(io, client, log, config));
-  absl::Status status = agent->Listen();
+  absl::Status status = agent->Listen(client.options());
   if (status.ok() && agent->registrations_ != nullptr) status = agent->registrations_->Load();
   if (status.ok()) status = agent->Apply(config);
   if (!status.ok()) return status;
@@ -70,7 +71,7 @@ absl::StatusOr<std::unique_ptr<Agent>> Agent::Start(boost::asio::io_context& io,
   return agent;
 }
 
-absl::Status Agent::Listen() {
+absl::Status Agent::Listen(const client::ClientOptions& cluster) {
   if (listen_port_ != 0) {
     absl::StatusOr<std::unique_ptr<LocalHttp>> http =
         LocalHttp::Listen(io_, listen_host_, listen_port_,
@@ -79,6 +80,13 @@ absl::Status Agent::Listen() {
     if (!http.ok()) return http.status();
     http_ = *std::move(http);
     log_.Info("answering", {{"address", absl::StrCat(listen_host_, ":", port())}});
+  }
+  if (consul_config_) {
+    absl::StatusOr<std::unique_ptr<ConsulListener>> consul =
+        ConsulListener::Start(*consul_config_, cluster, log_);
+    if (!consul.ok()) return consul.status();
+    consul_ = *std::move(consul);
+    api_.Show(consul_.get());
   }
   if (dns_config_) {
     dns_ = std::make_unique<LocalDns>(io_, *dns_config_, watched_);
@@ -100,6 +108,7 @@ absl::Status Agent::CheckUnchanged(const AgentConfig& config) const {
       (config.mdns && mdns_config_ && config.mdns->interface != mdns_config_->interface)) {
     return changed("mdns");
   }
+  if (config.consul != consul_config_) return changed("consul");
   if (config.has_cluster != has_cluster_) return changed("cluster");
   if (config.gossip.has_value() != (gossip_ != nullptr)) return changed("the use of gossip");
   if (config.gossip &&

@@ -1,7 +1,7 @@
 // `cairn agent`: one process a machine that answers for the services there. Its parts: LocalServices keeps
 // them registered and checked, WatchedServices knows those that programs here look for, RenderedFiles writes
-// their configuration files, LocalHttp and LocalDns answer, GossipLink talks to other agents. A further part
-// gets a section of AgentConfig, is set from it in Apply and ended in Stop.
+// their configuration files, LocalHttp, LocalDns and ConsulListener answer, GossipLink talks to other agents.
+// A further part gets a section of AgentConfig, is set from it in Apply and ended in Stop.
 //
 // Thread safety: the thread that runs the io_context.
 // Lifetime:      borrows everything it is given.
@@ -55,7 +55,7 @@ class Agent {
  private:
   Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log, const AgentConfig& config);
 
-  absl::Status Listen();
+  absl::Status Listen(const client::ClientOptions& cluster);
   absl::Status CheckUnchanged(const AgentConfig& config) const;
   void InstancesChanged();
   void Announce();
@@ -70,6 +70,7 @@ class Agent {
   const bool has_cluster_;
   const std::optional<DnsConfig> dns_config_;
   const std::optional<MdnsConfig> mdns_config_;
+  const std::optional<ConsulConfig> consul_config_;
   // A handler that a watch has posted may run after the destructor.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   client::RegistryClient registry_;
@@ -82,6 +83,7 @@ class Agent {
   std::unique_ptr<LocalHttp> http_;
   std::unique_ptr<LocalDns> dns_;
   std::unique_ptr<LocalMdns> mdns_;
+  std::unique_ptr<ConsulListener> consul_;
   boost::asio::steady_timer tick_timer_;
   bool is_stopping_ = false;
   bool update_is_posted_ = false;

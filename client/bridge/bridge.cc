@@ -46,6 +46,7 @@ class Bridge {
         stop_(stop),
         old_{sides.old},
         cairn_{sides.cairn} {
+    if (std::string known = MoveIdOf(sides); !known.empty()) move_id_ = std::move(known);
     TakeList(old_, std::move(sides.in_old));
     TakeList(cairn_, std::move(sides.in_cairn));
   }
@@ -108,7 +109,7 @@ class Bridge {
       if (status.ok()) status = CheckIsNotCairn(*side);
       if (!status.ok()) break;
       const Instance* anchor = FindAnchor(side->listing, name_, side == &cairn_);
-      status = side->registry.Register(NewAnchor(name_, side->registry, OtherThan(*side).registry,
+      status = side->registry.Register(NewAnchor(name_, move_id_, side->registry, OtherThan(*side).registry,
                                                  anchor == nullptr ? absl::Now() : SinceOf(*anchor)));
       if (!status.ok()) status = named(*side, status);
     }
@@ -139,11 +140,11 @@ class Bridge {
     const Instance* anchor = FindAnchor(side.listing, name_, &side == &cairn_);
     const absl::Time since = anchor == nullptr ? absl::InfinitePast() : SinceOf(*anchor);
     const absl::Time former = std::exchange(side.anchor_since, since);
-    const bool has_lost_anchor = anchor == nullptr && former != absl::InfinitePast();
+    // A second bridge may have registered a new anchor already.
+    const bool has_lost_anchor = since != former && former != absl::InfinitePast();
     if (has_lost_anchor)
-      Log(name +
-          " has lost the bridge's own instance, so its list may be incomplete. No copy of its instances is "
-          "removed for now");
+      Log(absl::StrCat("the service cairn-bridge has vanished from ", name,
+                       ", so that list may be incomplete. Copies from there stay for now"));
     if (has_lost_anchor || was_interrupted) ++side.doubts;
     if (anchor == nullptr) {
       side.trusted_from = absl::InfiniteFuture();
@@ -163,7 +164,7 @@ class Bridge {
     const Side& source = OtherThan(target);
     Rules rules = RulesFor(name_, source.registry, target.registry, options_);
     Memory memory;
-    uint64_t seen_version = 0, seen_doubts = 0;
+    uint64_t seen_version = 0, seen_doubts = 0, seen_source_doubts = 0;
     absl::Time anchor_written_at = SteadyNow();
     bool has_more = true;
     while (!stop_) {
@@ -175,6 +176,8 @@ class Bridge {
       if (!source.read.ok() || !target.read.ok()) continue;
       const Listing from = source.listing, to = target.listing;
       rules.trusts_source = SteadyNow() >= source.trusted_from;
+      rules.source_has_anchor = source.trusted_from != absl::InfiniteFuture();
+      if (std::exchange(seen_source_doubts, source.doubts) != source.doubts) memory.seen.clear();
       if (std::exchange(seen_doubts, target.doubts) != target.doubts) {
         memory.recent.clear();
         anchor_written_at = absl::InfinitePast();
@@ -184,8 +187,8 @@ class Bridge {
       if (FindAnchor(to, name_, &target == &cairn_) == nullptr &&
           SteadyNow() - anchor_written_at >= rules.target_lag) {
         anchor_written_at = SteadyNow();
-        const absl::Status status =
-            target.registry.Register(NewAnchor(name_, target.registry, source.registry, absl::Now()));
+        const absl::Status status = target.registry.Register(
+            NewAnchor(name_, move_id_, target.registry, source.registry, absl::Now()));
         if (!status.ok() && !stop_)
           Log(absl::StrCat("cannot register the bridge in ", target.registry.name(), ": ", status.message()));
       }
@@ -222,8 +225,9 @@ class Bridge {
       if (writes.size() <= kWritesLoggedOneByOne)
         Log(absl::StrCat("in ", target.name(), ": ", TextOfWrite(write)));
       if (write.kind == Write::Kind::kAdd && !write.copy.left_out.empty())
-        Log(absl::StrCat("the copy of ", TextOfCopy(write.copy), " lacks metadata that ", target.protocol(),
-                         " would refuse: ", write.copy.left_out));
+        Log(absl::StrCat("the copy of ", TextOfCopy(write.copy),
+                         " lacks metadata that does not fit the limits of ", target.protocol(), ": ",
+                         write.copy.left_out));
     });
     if (writes.size() > kWritesLoggedOneByOne && done != decltype(done){})
       Log(absl::StrCat("in ", target.name(), ": added ", done[1], " copies, updated ", done[0],
@@ -293,6 +297,7 @@ class Bridge {
   Registry& for_pulse_;
   const std::atomic<bool>& stop_;
   const std::string run_id_ = absl::StrCat(absl::Hex(std::random_device()(), absl::kZeroPad8));
+  std::string move_id_ = run_id_;
   std::mutex log_mutex_, mutex_;
   std::condition_variable changed_;
   uint64_t version_ = 0;  // of both lists

@@ -12,6 +12,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "client/bridge/json_fields.h"
 #include "common/http/request_text.h"
 #include "common/message_text.h"
@@ -27,6 +28,17 @@ constexpr size_t kMostPairs = 62, kLongestKey = 128, kLongestValue = 512;
 
 absl::Status NotConsul(const std::string& path) {
   return absl::InvalidArgumentError(absl::StrCat("the answer to GET ", path, " is not that of Consul's API"));
+}
+
+// Consul sends this header from version 1.11 on.
+bool IsFilteredByRights(const Answer& answer) {
+  const auto filtered = answer.headers.find("x-consul-results-filtered-by-acls");
+  return filtered != answer.headers.end() && filtered->second == "true";
+}
+
+absl::Status HiddenNodes(const std::string& service) {
+  return absl::PermissionDeniedError(
+      absl::StrCat("the token may not read the nodes of the service ", QuotedInMessage(service)));
 }
 
 // Returns the pairs that Consul takes, and adds the other keys to `left_out`.
@@ -72,16 +84,18 @@ Instance ConsulInstanceOf(const Fields& entry, bool is_from_cairn) {
   details["Service"]["Weights"] = {
       {"Passing", std::clamp<int64_t>(NumberIn(weights, "Passing"), 1, kHighestWeight)},
       {"Warning", std::clamp<int64_t>(NumberIn(weights, "Warning"), 0, kHighestWeight)}};
-  for (const char* name : {"Tags", "TaggedAddresses"}) {
-    if (const Fields& field = FieldIn(service, name); !field.empty()) details["Service"][name] = field;
+  for (const Fields& tag : FieldIn(service, "Tags")) {
+    if (tag != "") details["Service"]["Tags"].push_back(tag);  // cairn refuses an empty tag.
   }
+  if (const Fields& tagged = FieldIn(service, "TaggedAddresses"); !tagged.empty())
+    details["Service"]["TaggedAddresses"] = tagged;
   instance.details = TextOf(details);
   instance = Completed(std::move(instance));
 
-  // Other checks of a copy, such as that of a drain, are not the bridge's to correct.
-  const bool is_copy = instance.is_copy_by(instance.mark) && !instance.is_original();
+  // For what a bridge has registered, only its own check counts. Others come from a drain or a maintenance.
   for (const Fields& check : FieldIn(entry, "Checks")) {
-    if (!is_copy || TextIn(check, "CheckID").starts_with(kCopyCheck))
+    const std::string id = TextIn(check, "CheckID");
+    if (instance.is_original() || id == kCopyCheck + instance.id || id == "service:" + instance.id)
       instance.health = std::max(instance.health, HealthOfCheck(check));
   }
   return instance;
@@ -177,54 +191,87 @@ class Watch {
 
 }  // namespace
 
-absl::StatusOr<Listing> ConsulReader::Read() {
+bool CanBeLookedUp(const std::string& service) {
+  const std::vector<std::string> parts = absl::StrSplit(service, '/');
+  return std::ranges::none_of(
+      parts, [](const std::string& part) { return part.empty() || part == "." || part == ".."; });
+}
+
+absl::StatusOr<std::set<std::string>> ConsulReader::ReadCatalog() {
   const std::string path = "/v1/catalog/services";
   const absl::StatusOr<Answer> answer = servers_.Ask({.path = path});
   if (!answer.ok()) return answer.status();
   const Fields catalog = ParseTaking(answer->body, [](int, const Fields&) { return false; });
   if (!catalog.is_object() || !answer->headers.contains("x-consul-index")) return NotConsul(path);
-  // Consul sends this header from version 1.11 on.
-  const auto filtered = answer->headers.find("x-consul-results-filtered-by-acls");
-  if (must_see_all_ && filtered != answer->headers.end() && filtered->second == "true")
+  if (selection_.has_all() && IsFilteredByRights(*answer))
     return absl::PermissionDeniedError(
-        "the token may not read all services and nodes: grant that, or name the services with --only");
+        "the token may not read all services: grant that, or name the services with --only");
   std::set<std::string> names;
   for (const auto& entry : catalog.items()) names.insert(absl::AsciiStrToLower(entry.key()));
-  for (const auto& [name, instances] : listing_.services) names.insert(name);
-  return ReadServices(names);
+  return names;
 }
 
+absl::StatusOr<Listing> ConsulReader::Read() {
+  absl::StatusOr<std::set<std::string>> names = ReadCatalog();
+  if (!names.ok()) return names.status();
+  for (const auto& [name, instances] : listing_.services) names->insert(name);
+  return ReadServices(*names);
+}
+
+// Consul hides the instances on nodes that a token may not read, but its catalog still names their service.
 absl::StatusOr<Listing> ConsulReader::ReadServices(const std::set<std::string>& names) {
+  absl::StatusOr<std::set<std::string>> empty = ReadEach(names);
+  if (!empty.ok()) return empty.status();
+  if (empty->empty() || is_cairn_) return listing_;
+  const absl::StatusOr<std::set<std::string>> catalog = ReadCatalog();
+  if (!catalog.ok()) return catalog.status();
+  std::erase_if(*empty,
+                [&](const std::string& name) { return !catalog->contains(name) || !selection_.has(name); });
+  empty = ReadEach(*empty);  // It may have got its first instance meanwhile.
+  if (!empty.ok()) return empty.status();
+  if (!empty->empty()) return HiddenNodes(*empty->begin());
+  return listing_;
+}
+
+absl::StatusOr<std::set<std::string>> ConsulReader::ReadEach(const std::set<std::string>& names) {
   const std::vector<std::string> ordered(names.begin(), names.end());
   std::mutex mutex;
+  std::set<std::string> empty;
   absl::Status failure;
   std::atomic<bool> has_failed = false;
   InParallel(ordered.size(), kReadingThreads, [&](size_t i) {
-    if (has_failed || ordered[i] == "consul") return;
-    const std::string path = "/v1/health/service/" + FormEncoded(ordered[i]);
+    const std::string& name = ordered[i];
+    if (has_failed || name == "consul" || !CanBeLookedUp(name)) return;
+    const std::string path = "/v1/health/service/" + FormEncoded(name);
     const absl::StatusOr<Answer> answer = servers_.Ask({.path = path});
-    // A name that no path can express, such as "a//b", must not hold up the others.
+    // A name that a proxy refuses must not hold up the others.
     if (absl::IsInvalidArgument(answer.status())) return;
     std::vector<Instance> instances;
+    size_t entries = 0;
     const auto take = [&](int depth, const Fields& entry) {
+      if (depth != 1) return false;
+      ++entries;
       // Proxies and gateways of a mesh have a kind.
-      if (depth == 1 && TextIn(FieldIn(entry, "Service"), "Kind").empty())
+      if (TextIn(FieldIn(entry, "Service"), "Kind").empty())
         instances.push_back(ConsulInstanceOf(entry, is_cairn_));
-      return depth == 1;
+      return true;
     };
-    const bool is_read = answer.ok() && ParseTaking(answer->body, take).is_array();
+    absl::Status status = answer.status();
+    if (status.ok() && !ParseTaking(answer->body, take).is_array()) status = NotConsul(path);
+    if (status.ok() && selection_.has(name) && IsFilteredByRights(*answer)) status = HiddenNodes(name);
     const std::scoped_lock lock(mutex);
-    if (!is_read) {
+    if (entries == 0) empty.insert(name);
+    if (!status.ok()) {
       has_failed = true;
-      failure.Update(answer.ok() ? NotConsul(path) : answer.status());
+      failure.Update(status);
     } else if (instances.empty()) {
-      listing_.services.erase(ordered[i]);
+      listing_.services.erase(name);
     } else {
-      listing_.services[ordered[i]] = std::make_shared<const std::vector<Instance>>(std::move(instances));
+      listing_.services[name] = std::make_shared<const std::vector<Instance>>(std::move(instances));
     }
   });
   if (!failure.ok()) return failure;
-  return listing_;
+  return empty;
 }
 
 void ConsulReader::Follow(const std::atomic<bool>& stop,

@@ -9,6 +9,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "client/bridge/listing.h"
@@ -19,21 +20,28 @@ namespace cairn::client::bridge {
 // The id of a copy's one check begins with this.
 inline constexpr char kCopyCheck[] = "cairn-bridge:";
 
+// False for names such as "a//b" and "..", which Consul takes but cannot look up.
+bool CanBeLookedUp(const std::string& service);
+
 class ConsulReader {
  public:
   // `servers` is borrowed. ConsulRegistry explains the others.
-  ConsulReader(Servers& servers, bool is_cairn, bool must_see_all)
-      : servers_(servers), is_cairn_(is_cairn), must_see_all_(must_see_all) {}
+  ConsulReader(Servers& servers, bool is_cairn, Selection selection)
+      : servers_(servers), is_cairn_(is_cairn), selection_(std::move(selection)) {}
 
   // As in Registry.
   absl::StatusOr<Listing> Read();
   void Follow(const std::atomic<bool>& stop, const std::function<void(absl::StatusOr<Listing>)>& report);
 
  private:
+  absl::StatusOr<std::set<std::string>> ReadCatalog();
   absl::StatusOr<Listing> ReadServices(const std::set<std::string>& names);
+  // Updates `listing_`, and returns the names without any entry.
+  absl::StatusOr<std::set<std::string>> ReadEach(const std::set<std::string>& names);
 
   Servers& servers_;
-  const bool is_cairn_, must_see_all_;
+  const bool is_cairn_;
+  const Selection selection_;
   Listing listing_;
 };
 

@@ -19,8 +19,8 @@ namespace {
 
 class Consul final : public Registry {
  public:
-  Consul(std::unique_ptr<Servers> servers, bool is_cairn, bool must_see_all)
-      : Registry(std::move(servers), is_cairn), reader_(*servers_, is_cairn, must_see_all) {}
+  Consul(std::unique_ptr<Servers> servers, bool is_cairn, const Selection& selection)
+      : Registry(std::move(servers), is_cairn), reader_(*servers_, is_cairn, selection) {}
 
   const char* protocol() const override { return "Consul"; }
   absl::StatusOr<Listing> Read() override { return NoteTakenNodes(reader_.Read()); }
@@ -32,6 +32,8 @@ class Consul final : public Registry {
 
   absl::Status Register(const Instance& marked) override {
     const std::string node = NodeOf(marked);
+    if (!CanBeLookedUp(marked.service))
+      return absl::InvalidArgumentError("no client of Consul could look up that name");
     if (IsTaken(node))
       return absl::FailedPreconditionError(
           absl::StrCat("a program has registered on the node ", QuotedInMessage(node)));
@@ -97,10 +99,10 @@ class Consul final : public Registry {
     std::map<std::string, std::string> nodes;
     for (const Fields& session : *sessions) nodes[TextIn(session, "ID")] = TextIn(session, "Node");
     Locks locks;
-    if (nodes.empty()) return locks;
     std::vector<std::string> paths;
     if (among == nullptr) {
-      paths.emplace_back("/v1/kv/?recurse");
+      // A list hides what the token may not read, sessions too. Only the read of one key is refused.
+      paths = {"/v1/kv/cairn-bridge-tests-its-right-to-read", "/v1/kv/?recurse"};
     } else {
       for (const auto& [key, node] : *among)
         paths.push_back("/v1/kv/" + absl::StrReplaceAll(FormEncoded(key), {{"%2F", "/"}}));
@@ -110,7 +112,7 @@ class Consul final : public Registry {
       if (!answer.ok()) return answer.status();
       ParseTaking(answer->body, [&](int depth, const Fields& entry) {
         if (const std::string session = TextIn(entry, "Session"); !session.empty())
-          locks[TextIn(entry, "Key")] = nodes[session];
+          locks[TextIn(entry, "Key")] = nodes.contains(session) ? nodes[session] : "(hidden)";
         return depth == 1;
       });
     }
@@ -180,7 +182,7 @@ class Consul final : public Registry {
 
 std::unique_ptr<Registry> ConsulRegistry(std::unique_ptr<Servers> servers, bool is_cairn,
                                          const Selection& selection) {
-  return std::make_unique<Consul>(std::move(servers), is_cairn, selection.has_all());
+  return std::make_unique<Consul>(std::move(servers), is_cairn, selection);
 }
 
 }  // namespace cairn::client::bridge

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "client/bridge/json_fields.h"
@@ -27,6 +28,15 @@ bool IsElementName(const std::string& key) {
          std::ranges::all_of(key, may_follow);
 }
 
+// XML has no form for most control characters, U+FFFE and U+FFFF.
+bool FitsIntoXml(const Fields& field) {
+  if (field.is_structured()) return std::all_of(field.begin(), field.end(), FitsIntoXml);
+  const std::string text = field.is_string() ? field.get<std::string>() : "";
+  return std::ranges::none_of(
+             text, [](unsigned char c) { return c < ' ' && c != '\t' && c != '\n' && c != '\r'; }) &&
+         !absl::StrContains(text, "\xef\xbf\xbe") && !absl::StrContains(text, "\xef\xbf\xbf");
+}
+
 Instance EurekaInstanceOf(const Fields& listed, bool is_from_cairn) {
   Instance instance{.service = absl::AsciiStrToUpper(TextIn(listed, "app")),
                     .id = TextIn(listed, "instanceId"),
@@ -48,7 +58,7 @@ Instance EurekaInstanceOf(const Fields& listed, bool is_from_cairn) {
 
   std::erase_if(instance.metadata, [&](const auto& pair) {
     if (pair.first == "@class" || pair.first == "cairn-standby") return true;  // The servers add these.
-    if (!is_from_cairn || IsElementName(pair.first)) return false;
+    if (!is_from_cairn || (IsElementName(pair.first) && FitsIntoXml(pair.second))) return false;
     absl::StrAppend(&instance.left_out, instance.left_out.empty() ? "" : ", ", QuotedInMessage(pair.first));
     return true;
   });
@@ -56,9 +66,13 @@ Instance EurekaInstanceOf(const Fields& listed, bool is_from_cairn) {
   for (const char* name :
        {"hostName", "port", "securePort", "countryId", "dataCenterInfo", "appGroupName", "homePageUrl",
         "statusPageUrl", "healthCheckUrl", "secureHealthCheckUrl", "vipAddress", "secureVipAddress"}) {
-    if (const Fields& field = FieldIn(listed, name); !field.is_null()) details[name] = field;
+    if (const Fields& field = FieldIn(listed, name);
+        !field.is_null() && (!is_from_cairn || FitsIntoXml(field)))
+      details[name] = field;
   }
   instance.details = TextOf(details);
+  // After the end of an override, Eureka's server shows UNKNOWN until the next registration.
+  if (is_copy && TextIn(listed, "status") == "UNKNOWN") instance.metadata.erase(kDigestKey);
   return Completed(std::move(instance));
 }
 

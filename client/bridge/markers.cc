@@ -14,6 +14,7 @@ namespace cairn::client::bridge {
 namespace {
 
 constexpr char kSinceKey[] = "cairn-bridge-since", kOtherSideKey[] = "cairn-bridge-other-side";
+constexpr char kMoveKey[] = "cairn-bridge-move";
 constexpr size_t kLongestMarkerValue = 500;  // Consul takes 512 bytes.
 
 Instance NewMarker(const std::string& bridge, std::string id) {
@@ -57,8 +58,16 @@ absl::Status CheckOtherSide(const Instance& anchor, const Registry& side, const 
 
 }  // namespace
 
-Instance NewAnchor(const std::string& bridge, const Registry& side, const Registry& other, absl::Time since) {
+std::string MoveIdOf(const Sides& sides) {
+  const Instance* anchor = FindAnchor(sides.in_cairn, sides.bridge, /*of_cairn=*/true);
+  if (anchor == nullptr) anchor = FindAnchor(sides.in_old, sides.bridge, /*of_cairn=*/false);
+  return anchor == nullptr ? "" : ValueOf(*anchor, kMoveKey);
+}
+
+Instance NewAnchor(const std::string& bridge, const std::string& move_id, const Registry& side,
+                   const Registry& other, absl::Time since) {
   Instance anchor = NewMarker(bridge, AnchorId(bridge, side.is_cairn()));
+  anchor.metadata[kMoveKey] = move_id;
   anchor.metadata[kSinceKey] = std::to_string(absl::ToUnixSeconds(since));
   anchor.metadata[kOtherSideKey] = absl::StrJoin(other.addresses(), ",").substr(0, kLongestMarkerValue);
   return anchor;
@@ -100,9 +109,13 @@ absl::Status CheckSidesBelongTogether(const Sides& sides) {
                                                       " names the old registry, and --to names cairn"));
   const Instance* in_old = FindAnchor(sides.in_old, sides.bridge, /*of_cairn=*/false);
   const Instance* in_cairn = FindAnchor(sides.in_cairn, sides.bridge, /*of_cairn=*/true);
-  if (in_old != nullptr && in_cairn == nullptr) return CheckOtherSide(*in_old, sides.old, sides.cairn);
-  if (in_cairn != nullptr && in_old == nullptr) return CheckOtherSide(*in_cairn, sides.cairn, sides.old);
-  return absl::OkStatus();
+  // With equal ids, the addresses may have changed. Two bridges that start together can write different ids.
+  if (in_old != nullptr && in_cairn != nullptr && ValueOf(*in_old, kMoveKey) == ValueOf(*in_cairn, kMoveKey))
+    return absl::OkStatus();
+  absl::Status status;
+  if (in_cairn != nullptr) status.Update(CheckOtherSide(*in_cairn, sides.cairn, sides.old));
+  if (in_old != nullptr) status.Update(CheckOtherSide(*in_old, sides.old, sides.cairn));
+  return status;
 }
 
 }  // namespace cairn::client::bridge

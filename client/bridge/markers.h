@@ -23,8 +23,11 @@ struct Sides {
   Listing in_old = {}, in_cairn = {};
 };
 
+// Both anchors of one move have the same id. Returns "" if there is no anchor yet.
+std::string MoveIdOf(const Sides& sides);
 // The anchor for `side`. It names the servers of the `other` side.
-Instance NewAnchor(const std::string& bridge, const Registry& side, const Registry& other, absl::Time since);
+Instance NewAnchor(const std::string& bridge, const std::string& move_id, const Registry& side,
+                   const Registry& other, absl::Time since);
 // Returns null if the list has none.
 const Instance* FindAnchor(const Listing& listing, const std::string& bridge, bool of_cairn);
 // When the anchor's registry was last found without one.

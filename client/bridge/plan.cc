@@ -28,6 +28,7 @@ class Planner {
 
   std::vector<Write> Plan(const Listing& source, const Listing& target) && {
     ReadTarget(target);
+    if (rules_.trusts_source || !rules_.source_has_anchor) memory_.seen.clear();
     const size_t copy_count = copies_.size();
     for (const auto& [name, instances] : source.services) {
       if (!rules_.selection.has(name)) continue;
@@ -67,6 +68,7 @@ class Planner {
 
   // Takes the original's copy out of `copies_`, so that only orphans remain there.
   void Follow(const std::string& service, const Instance& original) {
+    if (!rules_.trusts_source && rules_.source_has_anchor) memory_.seen.insert(original.copy_id);
     const auto found = copies_.extract(original.copy_id);
     const Instance* copy = found ? found.mapped() : nullptr;
     if (present_.contains(ProgramOf(original))) {
@@ -77,9 +79,12 @@ class Planner {
     if (copy != nullptr && IsUpToDate(*copy, original)) return;
     if (Add({copy == nullptr ? Write::Kind::kAdd : Write::Kind::kUpdate, CopyOf(original, rules_.bridge)}))
       return;
-    // The target will never take this update, so the old copy must not draw calls to a dead address.
-    if (copy != nullptr && absl::IsInvalidArgument(memory_.refused.at(original.copy_id).why) &&
-        (!original.is_healthy() || ProgramOf(*copy) != ProgramOf(original)))
+    // If the target will never take this update, the old copy must not draw calls to a dead address.
+    // Consul refuses with status 500, which can also be a passing fault. So that counts only when it recurs.
+    const Memory::Refusal& refusal = memory_.refused.at(original.copy_id);
+    const bool is_final = absl::IsInvalidArgument(refusal.why) ||
+                          (absl::IsInternal(refusal.why) && refusal.pause > 2 * kFirstPause);
+    if (copy != nullptr && is_final && (!original.is_healthy() || ProgramOf(*copy) != ProgramOf(original)))
       writes_.push_back({Write::Kind::kRemove, *copy});
   }
 
@@ -93,11 +98,14 @@ class Planner {
     for (const auto& [id, copy] : copies_) {
       const auto known = memory_.missing_since.find(copy->id);
       const absl::Time since = known == memory_.missing_since.end() ? now_ : known->second;
-      missing_since.emplace(id, since);
+      if (rules_.trusts_source || rules_.source_has_anchor) missing_since.emplace(id, since);
       const bool is_doubtful =
           copy->is_healthy() && (is_mass_loss || !served_.contains(absl::AsciiStrToLower(copy->service)));
-      if (present_.contains(ProgramOf(*copy)) ||
-          (rules_.trusts_source && (!is_doubtful || now_ - since >= rules_.settle)))
+      const bool is_gone = rules_.trusts_source || memory_.seen.contains(copy->id);
+      // The copy's own wait goes on, however often the source is doubted anew.
+      const bool has_waited =
+          (rules_.trusts_source || rules_.source_has_anchor) && now_ - since >= rules_.settle;
+      if (present_.contains(ProgramOf(*copy)) || (is_gone && !is_doubtful) || has_waited)
         Add({Write::Kind::kRemove, *copy});
     }
     memory_.missing_since = std::move(missing_since);

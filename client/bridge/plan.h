@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ struct Rules {
   absl::Duration target_lag = absl::Seconds(10);  // The target lists a write within this time.
   // If it is false, an instance that the source does not list may still be alive.
   bool trusts_source = false;
+  // Before that trust, a list with the anchor proves the end of an instance that such a list has shown.
+  bool source_has_anchor = false;
   bool source_can_list_a_part = false;
   // The worst health with which an original in the target makes a copy of the same program needless.
   // Without a value, none does.
@@ -51,6 +54,8 @@ struct Memory {
   std::map<std::string, Done> recent;  // The target's list may not show these yet.
   std::map<std::string, Refusal> refused;
   std::map<std::string, absl::Time> missing_since;
+  // The originals that were listed beside the anchor. Clear it when the source may have lost instances.
+  std::set<std::string> seen;
 };
 
 // Returns the writes that make the target's copies match the source's originals, the most urgent first.

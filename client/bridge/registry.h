@@ -63,7 +63,7 @@ class Registry {
   const bool is_cairn_;
 };
 
-// A list that a token sees only in part fails, unless `selection` leaves out services anyway.
+// A read fails if it shows that the token may not see all that `selection` has.
 std::unique_ptr<Registry> ConsulRegistry(std::unique_ptr<Servers> servers, bool is_cairn,
                                          const Selection& selection);
 std::unique_ptr<Registry> EurekaRegistry(std::unique_ptr<Servers> servers, bool is_cairn);

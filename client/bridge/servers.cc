@@ -78,7 +78,8 @@ absl::Status JudgeAnswer(const Request& request, const HttpAnswer& answer) {
     return absl::UnavailableError("it has no leader, so its list may be old");
   if (answer.passes() || (answer.status == 404 && request.accepts_not_found)) return absl::OkStatus();
   constexpr size_t kShownBytes = 200;
-  const std::string shown(absl::StripAsciiWhitespace(answer.body.substr(0, kShownBytes)));
+  std::string shown(absl::StripAsciiWhitespace(answer.body.substr(0, kShownBytes)));
+  if (shown.starts_with('<')) shown.clear();  // A page of HTML would only hide the status.
   const std::string text = absl::StrCat("HTTP ", answer.status, " for ", request.method, " ", request.path,
                                         shown.empty() ? "" : ": ", MessageText(shown));
   if (answer.status == 401 || answer.status == 403) return absl::PermissionDeniedError(text);
@@ -125,13 +126,8 @@ class HttpServers final : public Servers {
       return absl::StrCat("Authorization: Basic ", absl::Base64Escape(pair), "\r\n");
     }
     if (options_.token_file.empty()) return "";
-    absl::StatusOr<std::string> token = ReadCredentialFile("token", options_.token_file);
-    if (!token.ok()) return token;
-    if (token->starts_with("\xef\xbb\xbf")) token->erase(0, 3);
-    absl::StripAsciiWhitespace(&*token);
-    if (token->empty() || !std::ranges::all_of(*token, absl::ascii_isgraph))
-      return absl::InvalidArgumentError(
-          absl::StrCat("the token file ", options_.token_file, " must hold one token"));
+    const absl::StatusOr<std::string> token = ReadTokenForHeader(options_.token_file);
+    if (!token.ok()) return token.status();
     return absl::StrCat("Authorization: Bearer ", *token, "\r\n");
   }
 
@@ -148,19 +144,12 @@ class HttpServers final : public Servers {
 
  private:
   absl::StatusOr<TlsContext> ReadTlsFiles() const {
-    const absl::Status checked = CheckTlsFiles({options_.ca_file, options_.cert_file, options_.key_file});
-    if (!checked.ok()) return checked;
-    const absl::StatusOr<std::string> authorities =
-        options_.ca_file.empty() ? "" : ReadCredentialFile("CA", options_.ca_file);
-    if (!authorities.ok()) return authorities.status();
-    auto context = std::make_shared<asio::ssl::context>(ClientTls(/*verifies=*/true, *authorities));
-    SSL_CTX* const native = context->native_handle();
-    if (!options_.cert_file.empty() &&
-        (SSL_CTX_use_certificate_chain_file(native, options_.cert_file.c_str()) != 1 ||
-         SSL_CTX_use_PrivateKey_file(native, options_.key_file.c_str(), SSL_FILETYPE_PEM) != 1))
-      return absl::InvalidArgumentError(
-          absl::StrCat("cannot use the certificate ", options_.cert_file, " with its key"));
-    return context;
+    const absl::StatusOr<TlsPems> pems =
+        ReadTlsPems({options_.ca_file, options_.cert_file, options_.key_file});
+    if (!pems.ok()) return pems.status();
+    absl::StatusOr<asio::ssl::context> context = ClientTlsWithCertificate(pems->ca, pems->cert, pems->key);
+    if (!context.ok()) return context.status();
+    return std::make_shared<asio::ssl::context>(*std::move(context));
   }
 
   absl::StatusOr<HttpAnswer> AskServer(size_t server, const Request& request) {

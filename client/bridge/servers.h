@@ -7,13 +7,13 @@
 
 #include <atomic>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/http/headers.h"
 
 namespace cairn::client::bridge {
 
@@ -35,8 +35,8 @@ struct Request {
 struct Answer {
   unsigned status = 0;
   std::string body;
-  std::map<std::string, std::string> headers;  // by their names in lower case
-  size_t server = 0;                           // the position of its URL
+  AnswerHeaders headers;
+  size_t server = 0;  // the position of its URL
 };
 
 class Servers {

@@ -1,9 +1,11 @@
 #include "common/http/client_connection.h"
 
+#include <sys/socket.h>
+
 #include <array>
+#include <cerrno>
 #include <chrono>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -54,6 +56,17 @@ void ClientConnection::Cancel() {
   socket_ = asio::ip::tcp::socket(socket_.get_executor());
 }
 
+bool ClientConnection::IsOpenAndQuiet() {
+  char byte = 0;
+  return socket_.is_open() && recv(socket_.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0 &&
+         errno == EAGAIN;
+}
+
+asio::ip::address ClientConnection::local_address() const {
+  error_code ignored;
+  return socket_.local_endpoint(ignored).address();
+}
+
 bool ClientConnection::Fail(Step step, const error_code& error, const std::string& cause) {
   failure_ = {step, error, cause.empty() ? error.message() : cause};
   if (is_late_)
@@ -83,7 +96,7 @@ awaitable<bool> ClientConnection::Open(const Route& route) {
   });
   bool is_open = false;
   if (!route.proxy.has_value()) {
-    is_open = co_await Connect(std::move(endpoints));
+    is_open = co_await Connect(std::move(endpoints), route);
   } else if (refused == 0) {
     // The proxy chooses among the addresses, so all must be allowed. In some networks only it knows the name.
     is_open = co_await OpenTunnel(route, *route.proxy);
@@ -121,7 +134,7 @@ awaitable<std::vector<ClientConnection::Endpoint>> ClientConnection::Resolve(
 
 // An address that drops packets must not use up the time of the others. So the next attempt begins after a
 // short delay, or when one has failed, and the first connection wins.
-awaitable<bool> ClientConnection::Connect(std::vector<Endpoint> endpoints) {
+awaitable<bool> ClientConnection::Connect(std::vector<Endpoint> endpoints, const Route& route) {
   if (endpoints.empty()) co_return false;
   std::vector<asio::ip::tcp::socket> sockets;
   sockets.reserve(endpoints.size());
@@ -131,13 +144,15 @@ awaitable<bool> ClientConnection::Connect(std::vector<Endpoint> endpoints) {
   const Lifetime racing;
   while (winner == nullptr && failed < endpoints.size() && !is_late_) {
     if (const size_t next = sockets.size(); next < endpoints.size()) {
-      sockets.emplace_back(socket_.get_executor())
-          .async_connect(endpoints[next], racing.Guard([&, next](const error_code& error) {
-            if (error) ++failed;
-            if (!error && winner == nullptr) winner = &sockets[next];
-            last_error = error;
-            news_.cancel();
-          }));
+      asio::ip::tcp::socket& socket = sockets.emplace_back(socket_.get_executor());
+      if (route.source.has_value() && !socket.open(endpoints[next].protocol(), ignored))
+        ignored = socket.bind({*route.source, 0}, ignored);
+      socket.async_connect(endpoints[next], racing.Guard([&, next](const error_code& error) {
+        if (error) ++failed;
+        if (!error && winner == nullptr) winner = &sockets[next];
+        last_error = error;
+        news_.cancel();
+      }));
     }
     news_.expires_at(sockets.size() < endpoints.size() ? std::chrono::steady_clock::now() + kNextAddressDelay
                                                        : asio::steady_timer::time_point::max());
@@ -145,12 +160,13 @@ awaitable<bool> ClientConnection::Connect(std::vector<Endpoint> endpoints) {
   }
   if (winner == nullptr || is_late_) co_return Fail(Step::kConnect, last_error);
   socket_ = std::move(*winner);
+  ignored = socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
   co_return true;
 }
 
 awaitable<bool> ClientConnection::OpenTunnel(const Route& route, const server::CheckUrl& proxy) {
   std::vector<Endpoint> endpoints = co_await Resolve(proxy, route.lookup_limit);
-  const bool is_connected = co_await Connect(std::move(endpoints));
+  const bool is_connected = co_await Connect(std::move(endpoints), route);
   if (!is_connected) co_return false;
   std::string request =
       absl::StrCat("CONNECT ", route.url.HostPort(), " HTTP/1.1\r\nHost: ", route.url.HostPort(), "\r\n");
@@ -254,7 +270,7 @@ awaitable<HttpAnswer> ClientConnection::Ask(std::string request, size_t body_lim
                     std::string(message[http::field::location]), std::move(message.body())};
   if (body_limit == 0) co_return answer;
   for (const auto& field : message)
-    answer.headers[absl::AsciiStrToLower(std::string(field.name_string()))] = std::string(field.value());
+    answer.headers[std::string(field.name_string())] = std::string(field.value());
   co_return answer;
 }
 

@@ -11,7 +11,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +23,7 @@
 #include "boost/asio/ip/tcp.hpp"
 #include "boost/asio/ssl/stream.hpp"
 #include "boost/asio/steady_timer.hpp"
+#include "common/http/headers.h"
 #include "common/lifetime.h"
 #include "common/name_lookups.h"
 #include "common/names/check_url.h"
@@ -37,7 +37,7 @@ struct HttpAnswer {
 
   unsigned status = 0;  // 0 after a failure
   std::string reason, location, body;
-  std::map<std::string, std::string> headers = {};  // by their names in lower case; only beside a body
+  AnswerHeaders headers = {};  // only beside a body
 };
 
 class ClientConnection {
@@ -57,6 +57,8 @@ class ClientConnection {
     std::optional<server::CheckUrl> proxy = std::nullopt;
     // If set, a lookup has this time, and the connection's own time begins after it.
     std::optional<absl::Duration> lookup_limit = std::nullopt;
+    // The connection comes from this address, if the machine has it and the destination is of its family.
+    std::optional<boost::asio::ip::address> source = std::nullopt;
   };
 
   enum class Step : uint8_t { kResolve, kCheckAddress, kConnect, kTls, kWrite, kRead };
@@ -82,6 +84,9 @@ class ClientConnection {
   void Cancel();
   // Replaces the time limit, for example for the next request on a connection that stays open.
   void StartClock(absl::Duration limit);
+  // False if the other side has closed the connection, or has sent something that nobody has asked for.
+  bool IsOpenAndQuiet();
+  boost::asio::ip::address local_address() const;
 
   // These describe the last call that has failed.
   const Failure& failure() const { return failure_; }
@@ -94,7 +99,7 @@ class ClientConnection {
   // Returns false.
   bool Fail(Step step, const boost::system::error_code& error, const std::string& cause = "");
   Async<std::vector<Endpoint>> Resolve(const server::Url& url, std::optional<absl::Duration> own_limit);
-  Async<bool> Connect(std::vector<Endpoint> endpoints);
+  Async<bool> Connect(std::vector<Endpoint> endpoints, const Route& route);
   Async<bool> OpenTunnel(const Route& route, const server::CheckUrl& proxy);
   Async<bool> StartTls(const Route& route);
   // Returns the result of AnswerHead, or an empty text after a failure.

@@ -25,4 +25,17 @@ boost::asio::ssl::context ClientTls(bool verifies, const std::string& ca_pem) {
   return context;
 }
 
+absl::StatusOr<boost::asio::ssl::context> ClientTlsWithCertificate(const std::string& ca_pem,
+                                                                   const std::string& cert_pem,
+                                                                   const std::string& key_pem) {
+  boost::asio::ssl::context context = ClientTls(/*verifies=*/true, ca_pem);
+  if (cert_pem.empty()) return context;
+  boost::system::error_code error;
+  if (!context.use_certificate_chain(boost::asio::buffer(cert_pem), error))
+    error = context.use_private_key(boost::asio::buffer(key_pem), boost::asio::ssl::context::pem, error);
+  if (error)
+    return absl::InvalidArgumentError("cannot use the client certificate with its key: " + error.message());
+  return context;
+}
+
 }  // namespace cairn

@@ -12,7 +12,8 @@ import go_tests
 import power
 import pytest
 from harness import Cluster, find_build_directory, find_server, wait_until
-from harness.consul import CONSUL_VERSION, conda_program, real_consul
+from harness.consul import CONSUL_VERSION, ConsulApi, conda_program, real_consul
+from harness.consul_agent import ConsulAgent
 from harness.logins import Cairn, own_settings, set_up
 from harness.peer_relay import PeerRelay
 from harness.slow import SlowDisks
@@ -149,6 +150,37 @@ def test_other_faults(tmp_path, shape):
     with cairn(tmp_path, **shape) as (cluster, servers):
         # The replacement comes last, because the relay does not know the new member.
         assert_legal(judge(tmp_path, cluster, servers, WORKLOADS, [*shuffled(FAULTS), faults.replace_the_leader]))
+        faults.assert_no_crash(cluster)
+
+
+def test_locks_through_agents(tmp_path):
+    with cairn(tmp_path) as (cluster, _), contextlib.ExitStack() as stack:
+        hosts = [{"address": f"127.0.0.{number}", "host_ttl": "20s"} for number in (11, 12, 13)]
+        agents = [stack.enter_context(ConsulAgent(BUILD / "cairn", cluster.endpoints, **host)) for host in hosts]
+
+        def freeze_a_holders_agent_beyond_its_ttl(_):
+            def freeze_the_holders():
+                node = direct.get(f"session/info/{direct.get('kv/locks-of-consul')[0]['Session']}")[0]["Node"]
+                agent = next(each for each in agents if each.report()["node"] == node)
+                agent.process.send_signal(signal.SIGSTOP)
+                if direct.get(f"session/node/{node}"):
+                    return agent, node
+                agent.process.send_signal(signal.SIGCONT)
+                return None
+
+            direct = ConsulApi(cluster.endpoints[0])
+            frozen, node = wait_until(freeze_the_holders, faults.PATIENCE, "a holder")
+            wait_until(lambda: not direct.get(f"session/node/{node}"), faults.PATIENCE, "its sessions to end")
+            frozen.process.send_signal(signal.SIGCONT)
+
+        def kill_all_agents(_):
+            for agent in agents:
+                agent.stop(signal.SIGKILL)
+                agent.start()
+
+        servers = {"Consul": [agent.endpoint for agent in agents], "ThroughAgents": True}
+        troubles = shuffled([*FAULTS, freeze_a_holders_agent_beyond_its_ttl, kill_all_agents])
+        assert_legal(judge(tmp_path, cluster, servers, ["locks-of-consul", "keys"], troubles))
         faults.assert_no_crash(cluster)
 
 

@@ -16,7 +16,7 @@ from .logins import Cairn
 from .program import find_build_directory
 from .waiting import wait_until
 
-SECONDS = 40
+SECONDS = 120
 EUREKA_SERVER = pathlib.Path(__file__).resolve().parents[1] / "conformance/spring_reference/servers"
 # Without these, Spring asks DNS for the name of the machine's address.
 SPRING_ON_LOOPBACK = [

@@ -94,6 +94,16 @@ void AddGossipMetrics(const Json& gossip, MetricsText& text) {
     text.Add(gossip.at(absl::StrCat(outcome, "_datagrams")), {{"outcome", outcome}});
 }
 
+void AddConsulMetrics(const Json& consul, MetricsText& text) {
+  text.Begin("consul_member", "1 if the member that gets Consul's requests answers.");
+  text.Add(consul.at("reachable"), {{"member", consul.value("member", "")}});
+  text.Single("consul_heartbeat_age_seconds",
+              "Time since a member last confirmed the host's heartbeat, or since the start.",
+              consul.value("heartbeat_age_ms", 0.0) / 1000);
+  text.Single("consul_connections", "Connections of Consul's clients, of at most 200.",
+              consul.at("connections"));
+}
+
 }  // namespace
 
 std::string MetricsOf(const Json& health) {
@@ -106,6 +116,7 @@ std::string MetricsOf(const Json& health) {
   for (const Json& file : health.at("files"))
     text.Add(file.at("in_place"), {{"file", file.value("file", "")}});
   if (health.contains("gossip")) AddGossipMetrics(health.at("gossip"), text);
+  if (health.contains("consul")) AddConsulMetrics(health.at("consul"), text);
   return text.Take();
 }
 

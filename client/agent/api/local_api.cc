@@ -169,6 +169,7 @@ LocalAnswer LocalApi::Answer(const LocalRequest& request) {
 Json LocalApi::Health() const {
   Json json = {{"services", services_.Report()}, {"watched", watched_.Report()}, {"files", files_.Report()}};
   if (gossip_ != nullptr) json["gossip"] = gossip_->Report();
+  if (consul_ != nullptr) json["consul"] = consul_->Report();
   return json;
 }
 

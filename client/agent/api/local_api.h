@@ -22,6 +22,7 @@
 
 #include "client/agent/api/local_http.h"
 #include "client/agent/api/registrations.h"
+#include "client/agent/consul/consul_listener.h"
 #include "client/agent/files/rendered_files.h"
 #include "client/agent/pool/gossip_link.h"
 #include "client/agent/services/local_services.h"
@@ -42,6 +43,8 @@ class LocalApi {
         registrations_(registrations) {}
 
   LocalAnswer Answer(const LocalRequest& request);
+  // /health and /metrics then report on it. It is borrowed, and may be null.
+  void Show(const ConsulListener* consul) { consul_ = consul; }
 
  private:
   struct Picks {
@@ -65,6 +68,7 @@ class LocalApi {
   const RenderedFiles& files_;
   const GossipLink* const gossip_;
   Registrations* const registrations_;
+  const ConsulListener* consul_ = nullptr;
   std::map<std::string, Picks> picks_;  // by service and query
 };
 

@@ -384,6 +384,7 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   ReadSource(file, root, section, &config);
   ReadDns(section, &config);
   ReadMdns(file, root, section, &config);
+  ReadConsul(file, root, section, &config);
   const ServiceOrigin origin =
       config.has_cluster ? ServiceOrigin::kFileWithCluster : ServiceOrigin::kFileWithoutCluster;
   std::set<std::tuple<std::string, std::string, std::string>> names;

@@ -8,6 +8,7 @@
 #include "client/gossip/wire.h"
 #include "client/terminal/service_text.h"
 #include "common/dns/dns_name.h"
+#include "common/names/consul_host.h"
 #include "common/names/names.h"
 #include "common/url.h"
 
@@ -16,6 +17,7 @@ namespace {
 
 constexpr uint16_t kGossipPort = 7380;
 constexpr uint16_t kDnsPort = 8600;
+constexpr uint16_t kConsulPort = 8500;
 constexpr size_t kMostKeyFileBytes = 4096;
 constexpr size_t kMostJoinAddresses = 64;
 
@@ -120,6 +122,31 @@ void ReadMdns(YamlFile& file, const formats::Node& root, YamlSection& section, A
   if (config->mdns->agent_id.empty())
     config->mdns->agent_id = absl::StrCat(boost::asio::ip::host_name(ignored), ":", config->listen_port);
   mdns.RefuseOthers();
+}
+
+void ReadConsul(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config) {
+  // The bare key is enough, because every setting has a default.
+  const formats::Node* node = root.IsMap() ? root.Find("consul") : nullptr;
+  section.Has("consul");
+  if (node == nullptr) return;
+  if (!config->has_cluster) return section.Fail("consul", "it forwards to members, so it needs a cluster");
+  YamlSection consul(file, *node, "consul");
+  ConsulConfig& read = config->consul.emplace();
+  read.listen = ReadHostPort(consul, "listen", consul.Text("listen", "127.0.0.1"), kConsulPort);
+  if (read.listen.host == "localhost") read.listen.host = "127.0.0.1";
+  if (const server::Url url{.host = read.listen.host}; !url.IsAddress() || !url.IsLoopback())
+    consul.Fail("listen",
+                "other hosts could use this host's node and token there: write 127.0.0.1:PORT or [::1]:PORT");
+  read.default_token_file = consul.Text("default-token-file");
+  read.address = consul.Text("address");
+  if (const server::Url url{.host = read.address};
+      !read.address.empty() && (!url.IsAddress() || url.IsUnspecified()))
+    consul.Fail("address",
+                absl::StrCat("'", read.address, "': write this host's IP address, without a port"));
+  read.host_ttl = absl::Ceil(consul.Time("host-ttl", read.host_ttl, absl::Seconds(consul_host::kShortestTtlS),
+                                         absl::Seconds(consul_host::kLongestTtlS)),
+                             absl::Seconds(1));
+  consul.RefuseOthers();
 }
 
 }  // namespace cairn::agent

@@ -1,4 +1,4 @@
-// Reads the settings for gossip and DNS from the agent's file. Errors go to the YamlFile.
+// Reads the settings for gossip, DNS and Consul's clients from the agent's file. Errors go to the YamlFile.
 //
 // Thread safety: free functions.
 
@@ -16,6 +16,8 @@ void ReadSource(YamlFile& file, const formats::Node& root, YamlSection& section,
 void ReadDns(YamlSection& section, AgentConfig* config);
 // Reads `mdns`, after ReadSource.
 void ReadMdns(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config);
+// Reads `consul`, after ReadSource.
+void ReadConsul(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config);
 
 }  // namespace cairn::agent
 

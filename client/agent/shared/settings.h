@@ -143,6 +143,15 @@ struct MdnsConfig {
   std::string agent_id;   // the same at each start
 };
 
+struct ConsulConfig {
+  HostPort listen;
+  std::string default_token_file;
+  std::string address;  // of the node; empty: the one that reaches the members
+  absl::Duration host_ttl = absl::Seconds(30);
+
+  bool operator==(const ConsulConfig&) const = default;
+};
+
 struct AgentConfig {
   std::string listen_host = "127.0.0.1";
   uint16_t listen_port = 8501;  // 0: no endpoint
@@ -154,6 +163,7 @@ struct AgentConfig {
   std::optional<GossipConfig> gossip;  // always set if there is no cluster
   std::optional<DnsConfig> dns;
   std::optional<MdnsConfig> mdns;
+  std::optional<ConsulConfig> consul;
 };
 
 }  // namespace cairn::agent

@@ -100,21 +100,24 @@ absl::Status ReadBothSides(bridge::Sides* sides) {
   return status.ok() ? bridge::CheckSidesBelongTogether(*sides) : status;
 }
 
-int FailBridge(Session& session, const absl::Status& status) {
+int FailBridge(Session& session, const bridge::Sides& sides, const absl::Status& status) {
   const bool is_of_cairn = absl::StartsWith(status.message(), "cannot read cairn") ||
                            absl::StartsWith(status.message(), "cannot write to cairn");
-  const char* next_step = "";
+  const bool is_consul = std::string_view(sides.old.protocol()) == "Consul";
+  std::string next_step;
   if (absl::IsPermissionDenied(status)) {
-    next_step = is_of_cairn
-                    ? "pass --token-file for a user with the right service write on the namespaces default "
-                      "and consul-nodes"
-                    : "pass --from-token-file or --from-user, with the right to write all services and nodes";
-  } else if (!absl::IsFailedPrecondition(status)) {
     next_step =
         is_of_cairn
-            ? "check --to, and for TLS also --cacert, --cert and --key. Eureka's URLs end with /eureka"
-            : "check its URL, and for TLS also --from-cacert, --from-cert and --from-key. Most of Eureka's "
-              "URLs end with /eureka";
+            ? absl::StrCat(
+                  "pass --token-file for a user with the right service write on the namespace default",
+                  is_consul ? ", and on consul-nodes" : "")
+        : is_consul ? "pass --from-token-file, with the right to write all services and nodes"
+                    : "pass --from-user, and set CAIRN_FROM_PASSWORD";
+  } else if (!absl::IsFailedPrecondition(status)) {
+    next_step = absl::StrCat(
+        is_of_cairn ? "check --to, and for TLS also --cacert, --cert and --key"
+                    : "check its URL and login, and for TLS also --from-cacert, --from-cert and --from-key",
+        is_consul ? "" : ". Most URLs end with /eureka");
   }
   PrintError(session.err(), session.format(), status, next_step);
   return kExitFailed;

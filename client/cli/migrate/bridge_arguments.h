@@ -42,7 +42,7 @@ absl::Status ReadSide(bridge::Registry& registry, bridge::Listing* listing);
 absl::Status ReadBothSides(bridge::Sides* sides);
 
 // Prints the error with a next step, and returns the exit code.
-int FailBridge(Session& session, const absl::Status& status);
+int FailBridge(Session& session, const bridge::Sides& sides, const absl::Status& status);
 
 }  // namespace cairn::client
 

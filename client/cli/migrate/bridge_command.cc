@@ -42,9 +42,9 @@ absl::Status ReviewListsOfBridge(Session& session, const bridge::Sides& sides,
       session.Note(absl::StrCat("--only names ", Quoted(name), ", which neither side has yet"));
   }
   if (originals <= kMostInstances) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat("both sides have ", originals,
-                                                    " instances, and a bridge takes ", kMostInstances,
-                                                    ": choose services with --only or --except"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("the two sides have ", originals, " instances together, and a bridge takes ",
+                   kMostInstances, ": choose services with --only or --except"));
 }
 
 // A restart must never wait for a person, so only the first start needs the option.
@@ -53,7 +53,7 @@ absl::Status ReviewLocks(Session& session, const bridge::Sides& sides, const Bri
   session.Note(
       "keys, sessions and locks are not bridged. All programs that share a lock must move together, or the "
       "lock can have a holder on each side");
-  if (bridge::FindAnchor(sides.in_cairn, sides.bridge, /*of_cairn=*/true) != nullptr) return absl::OkStatus();
+  if (!bridge::MoveIdOf(sides).empty()) return absl::OkStatus();
   const absl::StatusOr<bridge::Locks> locks = sides.old.HeldLocks(nullptr);
   if (locks.ok() && locks->empty()) return absl::OkStatus();
   if (locks.ok()) {
@@ -122,7 +122,7 @@ int RunBridgeCommand(Session& session, const BridgeRunArguments& arguments) {
   if (status.ok() && arguments.dry_run) PrintBridgeDryRun(session, sides, options);
   if (status.ok() && !arguments.dry_run)
     status = bridge::RunBridge(std::move(sides), *ends->cairn_for_pulse, options, stop);
-  return status.ok() || stop ? kExitOk : FailBridge(session, status);
+  return status.ok() || stop ? kExitOk : FailBridge(session, ends->sides(), status);
 }
 
 }  // namespace

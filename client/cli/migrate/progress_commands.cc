@@ -75,7 +75,8 @@ int ShowMove(Session& session, const BridgeArguments& arguments) {
   const absl::StatusOr<BridgeEnds> ends = OpenBridgeEnds(session, arguments, kMoveNeverStops);
   if (!ends.ok()) return session.FailUsage(ends.status());
   bridge::Sides sides = ends->sides();
-  if (const absl::Status status = ReadBothSides(&sides); !status.ok()) return FailBridge(session, status);
+  if (const absl::Status status = ReadBothSides(&sides); !status.ok())
+    return FailBridge(session, sides, status);
   const absl::StatusOr<Json> read_locks = LocksHeldTwice(sides);
   if (!read_locks.ok())
     session.Note(absl::StrCat("cannot compare the locks: ", read_locks.status().message()));
@@ -126,6 +127,19 @@ int ShowMove(Session& session, const BridgeArguments& arguments) {
 struct FinishArguments : BridgeArguments {
   bool force = false, back = false;
 };
+
+// Without any move, a repeated `finish` succeeds.
+absl::Status CheckMoveExists(const bridge::Sides& sides) {
+  std::set<std::string> names;
+  for (const bridge::Listing* listing : {&sides.in_old, &sides.in_cairn}) {
+    listing->ForEach([&names](const bridge::Instance& instance) {
+      if (!instance.is_original()) names.insert(Cell(instance.mark));
+    });
+  }
+  if (names.empty() || names.contains(sides.bridge)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "no move has the name ", sides.bridge, ": pass --name with one of ", absl::StrJoin(names, ", ")));
+}
 
 absl::Status CheckNobodyIsLeftBehind(const bridge::Sides& sides, const bridge::Selection& selection,
                                      bool back) {
@@ -193,7 +207,7 @@ absl::StatusOr<size_t> RemoveCopies(Session& session, bridge::Registry& registry
 absl::Status RemoveAnchors(const bridge::Sides& sides, bool reaches_old) {
   for (bridge::Registry* side : {&sides.old, &sides.cairn}) {
     if (side == &sides.old && !reaches_old) continue;
-    absl::Status status = side->Remove(bridge::NewAnchor(sides.bridge, *side, *side, absl::UnixEpoch()));
+    absl::Status status = side->Remove(bridge::NewAnchor(sides.bridge, "", *side, *side, absl::UnixEpoch()));
     if (status.ok()) status = side->RemoveLeftovers(sides.bridge);
     if (!status.ok())
       return {status.code(), absl::StrCat("cannot write to ", side->name(), ": ", status.message())};
@@ -206,11 +220,12 @@ int FinishMove(Session& session, const FinishArguments& arguments) {
   if (!ends.ok()) return session.FailUsage(ends.status());
   bridge::Sides sides = ends->sides();
   absl::Status status = ReadSide(sides.cairn, &sides.in_cairn);
-  if (!status.ok()) return FailBridge(session, status);
+  if (!status.ok()) return FailBridge(session, sides, status);
   if (!bridge::LivePulses(sides.in_cairn, sides.bridge).empty())
-    return FailBridge(session, absl::FailedPreconditionError(
-                                   "the bridge still runs, and would write its copies again: stop it first. "
-                                   "After a crash, it counts as running for 30 s"));
+    return FailBridge(session, sides,
+                      absl::FailedPreconditionError(
+                          "the bridge still runs, and would write its copies again: stop it first. "
+                          "After a crash, it counts as running for 30 s"));
   status = ReadSide(sides.old, &sides.in_old);
   const bool reaches_old = status.ok();
   if (absl::IsUnavailable(status)) {
@@ -221,9 +236,10 @@ int FinishMove(Session& session, const FinishArguments& arguments) {
     if (arguments.force) status = absl::OkStatus();
   }
   if (status.ok()) status = bridge::CheckSidesBelongTogether(sides);
+  if (status.ok()) status = CheckMoveExists(sides);
   if (status.ok() && !arguments.force)
     status = CheckNobodyIsLeftBehind(sides, ends->selection, arguments.back);
-  if (!status.ok()) return FailBridge(session, status);
+  if (!status.ok()) return FailBridge(session, sides, status);
 
   const absl::StatusOr<size_t> from_old =
       reaches_old ? RemoveCopies(session, sides.old, sides.in_old, sides.in_cairn, sides.bridge) : size_t{0};
@@ -231,7 +247,7 @@ int FinishMove(Session& session, const FinishArguments& arguments) {
       from_old.ok() ? RemoveCopies(session, sides.cairn, sides.in_cairn, sides.in_old, sides.bridge)
                     : from_old;
   status = from_cairn.ok() ? RemoveAnchors(sides, reaches_old) : from_cairn.status();
-  if (!status.ok()) return FailBridge(session, status);
+  if (!status.ok()) return FailBridge(session, sides, status);
   if (session.json()) {
     session.PrintJson({{"removed_from_old", *from_old}, {"removed_from_cairn", *from_cairn}});
   } else {

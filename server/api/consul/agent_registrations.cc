@@ -5,6 +5,7 @@
 
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_query.h"
+#include "server/api/consul/host_binding.h"
 
 namespace cairn::server {
 namespace {
@@ -41,10 +42,13 @@ void AgentRegistrations::RegisterService(const HttpRequest& request, HttpReply r
     return reply(ConsulError(HiddenByProxyError("give the service an Address")));
   if (const auto proxy = options_->callers.UnknownProxyOf(request))
     unknown_proxies_.Note(*proxy, options_->loop->Now());
+  const absl::StatusOr<uint32_t> host_ttl_s = HostTtlOf(request, options_->callers, options_->level());
+  if (!host_ttl_s.ok()) return reply(ConsulError(host_ttl_s.status()));
   const std::string* replace = request.Query("replace-existing-checks");
   const bool keep_checks = replace == nullptr || *replace == "false";
   const Caller caller = reply.caller();
-  changes_->Register(caller, *std::move(instance), {.keeps_checks = keep_checks, .shares_node = is_hidden},
+  changes_->Register(caller, *std::move(instance),
+                     {.keeps_checks = keep_checks, .shares_node = is_hidden, .host_ttl_s = *host_ttl_s},
                      ReplyToConsul(std::move(reply)));
 }
 

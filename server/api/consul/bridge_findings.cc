@@ -10,6 +10,15 @@
 #include "proto/cairn/v1/admin.pb.h"
 
 namespace cairn::server {
+namespace {
+
+// Only its TTL counts, and not a hold or its node's maintenance. In Consul's API, that TTL is a check.
+bool PulseBeats(const v1::Instance& pulse) {
+  return !pulse.expired() &&
+         (pulse.check_status().empty() || pulse.check_status(0).state() == v1::INSTANCE_STATE_PASSING);
+}
+
+}  // namespace
 
 void AddBridgeFindings(const InstanceSource& registry, const Visible& visible, v1::DiagnoseResponse* out) {
   if (!visible.Service("default", bridge_names::kService)) return;
@@ -26,8 +35,7 @@ void AddBridgeFindings(const InstanceSource& registry, const Visible& visible, v
     // Consul's API puts the node before the id.
     if (instance.id().ends_with(bridge_names::kAnchorInCairn + name->second)) {
       bridge.has_anchor = true;
-    } else if (absl::StrContains(instance.id(), bridge_names::kPulse) && !instance.held() &&
-               instance.state() == v1::INSTANCE_STATE_PASSING) {
+    } else if (absl::StrContains(instance.id(), bridge_names::kPulse) && PulseBeats(instance)) {
       bridge.runs = true;
       const auto problem = instance.metadata().find(bridge_names::kProblem);
       if (problem != instance.metadata().end()) bridge.problem = problem->second;

@@ -10,6 +10,7 @@
 #include "server/api/consul/check_definition.h"
 #include "server/api/consul/consul_instance.h"
 #include "server/api/consul/external_checks.h"
+#include "server/api/consul/host_binding.h"
 #include "server/api/consul/known_fields.h"
 #include "storage/tables/consul/consul_records.h"
 
@@ -228,7 +229,11 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
   const std::string own = CheckIdOf(instance);
   const std::string note = (instance.draining() ? "draining: " : "") + instance.note();
   // Nothing else would say why it is not to be used.
-  const bool is_decided = IsSetByHand(instance) || instance.checks().empty();
+  const bool is_decided = IsSetByHand(instance) || (instance.checks().empty() && !HasSilentHost(instance));
+  // This is not serfHealth, because some clients drop all services of a node whose serfHealth fails.
+  if (HasSilentHost(instance))
+    add("_host:" + ServiceIdOf(instance), "Host Heartbeat", "critical", "", "Agent not live or unreachable",
+        "ttl");
   if (own.empty() && is_decided && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) {
     add("_service_maintenance:" + ServiceIdOf(instance), "Service Maintenance Mode",
         StatusOf(instance.state()), "", note, "maintenance");

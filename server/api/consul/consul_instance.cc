@@ -15,6 +15,7 @@
 #include "common/names/limits.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_query.h"
+#include "server/api/consul/host_binding.h"
 #include "server/api/consul/known_fields.h"
 #include "server/services/registry/registry.h"
 #include "storage/tables/consul/consul_records.h"
@@ -298,7 +299,9 @@ Instance OwnFieldsOf(const Instance& instance) {
   for (cairn::v1::Check& check : *own.mutable_checks()) {
     if (check.has_ttl()) check.clear_begin_state();
   }
-  if (instance.ttl_s() != 0 && !IsSetByHand(instance)) own.set_state(TtlStateOf(instance));
+  // A host's heartbeat reports no state, so it could not take back a critical one.
+  if (instance.ttl_s() != 0 && !IsSetByHand(instance))
+    own.set_state(IsBoundToHost(instance) ? cairn::v1::INSTANCE_STATE_PASSING : TtlStateOf(instance));
   return own;
 }
 
@@ -308,7 +311,9 @@ std::string ServiceIdOf(const Instance& instance) {
   return std::string(storage::ConsulServiceIdOf(instance.id()));
 }
 
-std::string CheckIdOf(const Instance& instance) { return storage::ConsulTtlCheckOf(instance); }
+std::string CheckIdOf(const Instance& instance) {
+  return IsBoundToHost(instance) ? "" : storage::ConsulTtlCheckOf(instance);
+}
 
 bool IsSetByHand(const Instance& instance) {
   return instance.draining() || instance.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;

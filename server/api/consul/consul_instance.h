@@ -7,8 +7,8 @@
 // keeps with a service and the registry does not know (a check's name, …) is metadata under "consul-…", which
 // no client may set.
 //
-// Instances that come in by this door are permanent; whether they are healthy is decided by their checks
-// (consul_checks.h). A node that has checks of its own or is in maintenance is an instance too, of a
+// The health of these instances is decided by their checks (consul_checks.h), or by their host's agent
+// (host_binding.h). A node that has checks of its own or is in maintenance is an instance too, of a
 // namespace that no service is in: so they are replicated, reported and run as all others are.
 //
 // Thread safety: free functions.

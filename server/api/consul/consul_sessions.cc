@@ -6,9 +6,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "common/names/consul_host.h"
 #include "common/utf8.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_store.h"
+#include "server/api/consul/host_binding.h"
 #include "server/api/consul/instance_rights.h"
 #include "server/api/consul/session_request.h"
 #include "storage/tables/consul/consul_records.h"
@@ -101,10 +103,13 @@ void ConsulStore::CreateSession(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   absl::StatusOr<internal::ConsulSession> session = ParseSession(request.body);
   if (!session.ok()) return reply(ConsulError(session.status()));
+  const absl::StatusOr<uint32_t> host_ttl_s =
+      HostTtlOf(request, options_.callers, options_.kernel->store_status().level());
+  if (!host_ttl_s.ok()) return reply(ConsulError(host_ttl_s.status()));
   const std::string node = options_.callers.Of(request).node;
   options_.registry->Barrier(
       reply.caller(), {},
-      [self = shared_from_this(), session = *std::move(session), node,
+      [self = shared_from_this(), session = *std::move(session), node, host_ttl_s = *host_ttl_s,
        reply = std::move(reply)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
         if (!header.ok()) return reply(ConsulError(header.status()));
         session.set_node(session.node().empty() ? node
@@ -114,6 +119,7 @@ void ConsulStore::CreateSession(const HttpRequest& request, HttpReply reply) {
         }
         if (absl::Status status = self->FindChecks(reply.caller(), &session); !status.ok())
           return reply(ConsulError(status));
+        if (session.node() == node) BindToHost(host_ttl_s, &session);
         internal::ConsulCommand command;
         const std::string id = self->NewSessionId();
         command.mutable_create_session()->set_id(id);
@@ -161,6 +167,9 @@ void ConsulStore::AddSessions(HttpRouter& router) {
   router.Add(
       "PUT", "/v1/session/renew/*", {Rule::kLogin, kNeverLimited},
       [self](const HttpRequest& request, HttpReply reply) { self->RenewSession(request, std::move(reply)); });
+  router.Add(
+      "PUT", consul_host::kRenewalPath, {Rule::kLogin, kNeverLimited},
+      [self](const HttpRequest& request, HttpReply reply) { self->RenewHost(request, std::move(reply)); });
   router.Add("PUT", "/v1/session/destroy/*", {Rule::kLogin, kNeverLimited},
              [self](const HttpRequest& request, HttpReply reply) {
                if (auto refused = RefuseDatacenter(request, self->options_.datacenter))

@@ -60,6 +60,7 @@ class ConsulStore final : public std::enable_shared_from_this<ConsulStore> {
   void AddSessions(HttpRouter& router);
   void CreateSession(const HttpRequest& request, HttpReply reply);
   void RenewSession(const HttpRequest& request, HttpReply reply);
+  void RenewHost(const HttpRequest& request, HttpReply reply);  // in host_renewal.cc
   std::string NewSessionId();
   // These two calls overlook what the caller may not see.
   bool IsNode(const Caller& caller, const std::string& name) const;

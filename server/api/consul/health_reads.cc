@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "server/api/consul/consul_query.h"
 #include "server/api/consul/filter_samples.h"
+#include "server/api/consul/host_binding.h"
 #include "server/api/consul/node_checks.h"
 #include "server/api/consul/node_record.h"
 #include "server/api/consul/read_routes.h"
@@ -76,7 +77,7 @@ HttpResponse ServiceHealth(const ConsulView& view) {
     const bool node_passes = nodes.Of(NodeOf(instance)).passes;
     if (only_passing && !node_passes) return;
     std::vector<ConsulJson> checks = ChecksWithNode(instance, nodes);
-    AddSerfHealth(instance, &checks);
+    AddSerfHealth(instance, &checks, /*passes=*/!HasSilentHost(instance));
     ConsulJson json = {{"Node", NodeJson(view.registry, view.datacenter, instance)},
                        {"Service", AgentServiceJson(instance, view.datacenter)},
                        {"Checks", std::move(checks)}};

@@ -10,6 +10,7 @@
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_query.h"
 #include "server/api/consul/external_checks.h"
+#include "server/api/consul/host_binding.h"
 #include "server/api/consul/node_record.h"
 #include "storage/tables/registry/instance_record.h"
 
@@ -44,6 +45,7 @@ void InstanceChanges::Register(const Caller& caller, Instance instance, Register
       changed.set_draining(one.draining());    // for EndDrain
       changed.set_set_state(one.set_state());  // for TakeNames
     }
+    BindToHost(how.host_ttl_s, &changed);
     return changed;
   };
   Change(caller, place, change,
@@ -91,6 +93,7 @@ void InstanceChanges::Change(const Caller& caller, const ConsulPlace& place, con
       SyncExternalTexts(one, &*changed);
       KeepReportedStates(one, &*changed);
     }
+    UnbindIfChecked(&*changed);
     FitToLevel(self->options_->level(), &*changed);
     if (self->IsRegistered(*changed, known)) return done(known[0]);
     changed->clear_generation();
@@ -124,7 +127,9 @@ bool InstanceChanges::IsRegistered(const Instance& wanted, const ConsulInstances
   // A registration ends a drain, resets the reported state, and restarts all TTLs.
   const auto has_ttl = [](const v1::Check& check) { return check.has_ttl() && !IsExternalCheck(check); };
   if (one.state() != v1::INSTANCE_STATE_PASSING || one.held() || IsSetByHand(one)) return false;
-  if (one.ttl_s() != 0 || std::any_of(one.checks().begin(), one.checks().end(), has_ttl)) return false;
+  if ((one.ttl_s() != 0 && !IsBoundToHost(one)) ||
+      std::any_of(one.checks().begin(), one.checks().end(), has_ttl))
+    return false;
   Instance registered = OwnFieldsOf(one);
   registered.set_generation(wanted.generation());
   registered.set_namespace_(wanted.namespace_());  // A registration may omit it.

@@ -27,6 +27,7 @@ class InstanceChanges final : public std::enable_shared_from_this<InstanceChange
   struct Registering {
     bool keeps_checks = true;  // those that the registration omits
     bool shares_node = false;  // Several hosts are this node, so the ID may be another host's.
+    uint32_t host_ttl_s = 0;   // See host_binding.h.
   };
 
   explicit InstanceChanges(const ConsulOptionsPtr& options) : options_(options), lookup_(options) {}

@@ -61,7 +61,8 @@ class EndlessLockSearch : public std::enable_shared_from_this<EndlessLockSearch>
     const bool may_read = options_.kernel.Allows(caller_, {storage::Need::Kind::kRead, key->second});
     Add(absl::StrCat(may_read ? "the lock " + QuotedInMessage(key->second) : "a lock", " stays held if node ",
                      QuotedInMessage(session.node()), " dies, because session ", id, " has no TTL"),
-        absl::StrCat("give the program's session a TTL; if the holder is dead, free the lock: curl -X PUT ",
+        absl::StrCat("let the program use cairn agent's port for Consul, or give its session a TTL; if the "
+                     "holder is dead, free the lock: curl -X PUT ",
                      options_.needs_token ? R"(-H "X-Consul-Token: $CONSUL_HTTP_TOKEN" )" : "", options_.url,
                      "/v1/session/destroy/", id));
   }

@@ -14,7 +14,7 @@
 
 namespace cairn::server {
 
-// The check that every node has and always passes: there is no gossip to tell otherwise.
+// Every node has this check. It fails only for what host_binding.h has bound to a host.
 inline constexpr std::string_view kNodeHealthCheck = "serfHealth";
 
 // Of a body that may be empty; `node` stays empty where it is not given. INVALID_ARGUMENT.

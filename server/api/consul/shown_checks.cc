@@ -33,25 +33,25 @@ std::vector<ConsulJson> RoutingChecks(const cairn::v1::Instance& instance) {
   return checks;
 }
 
-void AddSerfHealth(const cairn::v1::Instance& instance, std::vector<ConsulJson>* checks) {
+void AddSerfHealth(const cairn::v1::Instance& instance, std::vector<ConsulJson>* checks, bool passes) {
   const bool is_registered = std::any_of(checks->begin(), checks->end(), [](const ConsulJson& check) {
     return check["CheckID"].get_ref<const std::string&>() == kNodeHealthCheck;
   });
   if (is_registered) return;
-  // The check never changes, so its indexes are constant.
+  // A passing check never changes, so its indexes are constant.
   checks->push_back({{"Node", NodeOf(instance)},
                      {"CheckID", kNodeHealthCheck},
                      {"Name", "Serf Health Status"},
-                     {"Status", "passing"},
+                     {"Status", passes ? "passing" : "critical"},
                      {"Notes", ""},
-                     {"Output", "Agent alive and reachable"},
+                     {"Output", passes ? "Agent alive and reachable" : "Agent not live or unreachable"},
                      {"ServiceID", ""},
                      {"ServiceName", ""},
                      {"ServiceTags", ConsulJson::array()},
                      {"Type", ""},
                      {"Definition", ConsulJson::object()},
                      {"CreateIndex", 1},
-                     {"ModifyIndex", 1}});
+                     {"ModifyIndex", passes ? 1 : instance.mod_revision()}});
 }
 
 }  // namespace cairn::server

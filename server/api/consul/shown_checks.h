@@ -19,7 +19,7 @@ std::vector<ConsulJson> ShownChecks(const cairn::v1::Instance& instance);
 std::vector<ConsulJson> RoutingChecks(const cairn::v1::Instance& instance);
 
 // Appends a passing serfHealth for the instance's node, unless `checks` has a check with that id.
-void AddSerfHealth(const cairn::v1::Instance& instance, std::vector<ConsulJson>* checks);
+void AddSerfHealth(const cairn::v1::Instance& instance, std::vector<ConsulJson>* checks, bool passes = true);
 
 }  // namespace cairn::server
 

@@ -15,7 +15,7 @@ func consulClients[API any](s *servers) (apis []API) {
 		if s.Authority != "" {
 			settings.Scheme, settings.TLSConfig.CAFile = "https", s.Authority
 		}
-		apis = append(apis, any(consulAPI{must(consul.NewClient(&settings))}).(API))
+		apis = append(apis, any(consulAPI{must(consul.NewClient(&settings)), s.ThroughAgents}).(API))
 	}
 	return apis
 }
@@ -31,7 +31,10 @@ func consistent() *consul.QueryOptions {
 
 func writing() *consul.WriteOptions { return (&consul.WriteOptions{}).WithContext(limited()) }
 
-type consulAPI struct{ client *consul.Client }
+type consulAPI struct {
+	client        *consul.Client
+	throughAgents bool
+}
 
 func (a consulAPI) read(key string) (reading, error) {
 	pair, _, err := a.client.KV().Get(key, consistent())
@@ -66,7 +69,11 @@ func (a consulAPI) marks() ([]string, error) {
 
 func (a consulAPI) open() (session, error) {
 	entry := consul.SessionEntry{TTL: a.promise().String(), Behavior: "delete", LockDelay: time.Millisecond}
-	id, _, err := a.client.Session().CreateNoChecks(&entry, writing())
+	create := a.client.Session().CreateNoChecks
+	if a.throughAgents {
+		entry.TTL, create = "", a.client.Session().Create
+	}
+	id, _, err := create(&entry, writing())
 	return &consulSession{consulAPI: a, id: id}, err
 }
 
@@ -88,6 +95,9 @@ func (s *consulSession) acquire(key string) error {
 func (s *consulSession) mark(name string) error { return s.acquire("sessions/" + name) }
 
 func (s *consulSession) renew() bool {
+	if s.throughAgents {
+		return true // The agent's heartbeat must keep the session.
+	}
 	entry, _, err := s.client.Session().Renew(s.id, writing())
 	return err == nil && entry != nil
 }

@@ -24,6 +24,8 @@ const (
 type servers struct {
 	Etcd, Consul, ZooKeeper          []string
 	Authority, User, Password, Token string
+	// Consul has the addresses of agents, and its sessions have no TTL.
+	ThroughAgents bool
 }
 
 func (s *servers) tls() *tls.Config {

@@ -42,6 +42,10 @@ def test_a_second_registry_needs_its_own_name(move, cli, server):
     ):
         other.put("db", "10.0.9.1")
         assert "already bridged" in second.run("bridge", code=1)
+        with AuthCluster(server) as own, Move(cli, move.protocol, other, own, folder) as third:
+            third.start_bridge().terminate()
+            assert "already bridged" in second.run("bridge", code=1)
+            third.run("finish", "--force")
         bridge = second.start_bridge("--name", "staging")
         move.new.await_list("db", "copy of 10.0.0.1", "copy of 10.0.9.1")
         bridge.terminate()
@@ -126,21 +130,24 @@ def test_a_lost_member_is_replaced_and_a_lost_quorum_freezes_both_lists(cli, ser
 
 
 class FilteredConsul(http.server.BaseHTTPRequestHandler):
-    """Answers as Consul 1.11 does for a token that may read only a part."""
+    """Answers as Consul 1.11 does for a token that may read only some services, no node and no key."""
 
     def do_GET(self):
-        self.send_response(200)
-        for name, value in (("X-Consul-Index", 1), ("X-Consul-Results-Filtered-By-ACLs", "true")):
-            self.send_header(name, value)
+        is_catalog = "catalog" in self.path
+        self.send_response(403 if "/kv/" in self.path else 200)
+        self.send_header("X-Consul-Index", 1)
+        self.send_header("X-Consul-Results-Filtered-By-ACLs", str(is_catalog).lower())
         self.end_headers()
-        self.wfile.write(b"{}" if "catalog" in self.path else b"[]")
+        self.wfile.write(b'{"db": []}' if is_catalog else b"[]")
 
 
 @pytest.mark.parametrize("protocol", ["consul"])
-def test_a_token_that_sees_only_a_part_needs_a_selection(move):
+def test_a_token_that_sees_only_a_part_is_noticed(move):
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), FilteredConsul) as mock:
         threading.Thread(target=mock.serve_forever, daemon=True).start()
-        command = ["migrate", "bridge", "--consul", f"127.0.0.1:{mock.server_port}", "--dry-run"]
+        command = ["migrate", "bridge", "--consul", f"127.0.0.1:{mock.server_port}"]
         assert "may not read all services" in move.cairn(*command, code=1)
-        move.cairn(*command, "--only", "web")
+        assert 'may not read the nodes of the service "db"' in move.cairn(*command, "--only", "db", code=1)
+        assert "cannot list the locks" in move.cairn(*command, "--only", "web", code=1)
+        move.cairn(*command, "--only", "web", "--dry-run")
         mock.shutdown()

@@ -64,7 +64,7 @@ def test_an_empty_list_removes_nothing(move):
     move.old.put("db", "10.0.0.9")
     move.new.await_list("db", "copy of 10.0.0.9")
     assert move.new.listed("web") == before
-    assert "has lost the bridge's own instance" in bridge.log()
+    assert "cairn-bridge has vanished" in bridge.log()
     move.old.put("web", "10.0.0.1")
     move.new.await_list("web", "10.0.1.1", "copy of 10.0.0.1")
 
@@ -128,6 +128,32 @@ def test_neither_a_standby_nor_a_drained_copy_causes_writes(move):
     bridge.terminate()
     move.cairn("service", "drain", "db", move.cluster.root.Registry.Discover(service="db").instances[0].id)
     assert "would write 0 copies" in move.run("bridge", "--dry-run")
+
+
+@only_consul
+def test_odd_instances_and_a_maintenance_of_the_bridges_host(move):
+    service = {"Service": "db", "Tags": ["", "blue"]}
+    move.old.api().put("catalog/register", {"Node": "db1", "Address": "10.0.0.1", "Service": service})
+    move.new.put("a//b", "10.0.1.1")
+    bridge = move.start_bridge()
+    move.new.await_list("db", "copy of 10.0.0.1")
+    bridge.await_log("refuses the copy of a//b")
+    move.new.api().put("agent/maintenance?enable=true")
+    assert move.status()["bridges"] == 1 and not [text for text in move.findings() if "has stopped" in text]
+    assert "no move has the name typo" in move.run("finish", "--name", "typo", "--force", code=1)
+
+
+@pytest.mark.parametrize("protocol", ["eureka"])
+def test_a_copy_recovers_from_an_override_and_keeps_the_list_valid(move):
+    move.new.put("web", "10.0.1.1", meta={"colour": "a\x1bb"})
+    move.start_bridge()
+    move.old.await_list("web", "copy of 10.0.1.1")
+    (copy,) = move.old.instances("web")
+    assert "colour" not in copy["meta"] and move.old.api().xml("apps") is not None
+    assert move.old.api().status("PUT", f"apps/WEB/{copy['id']}/status?value=OUT_OF_SERVICE") == 200
+    move.old.await_list("web", "copy of 10.0.1.1, down")
+    assert move.old.api().status("DELETE", f"apps/WEB/{copy['id']}/status") == 200
+    move.old.await_list("web", "copy of 10.0.1.1")
 
 
 @only_consul

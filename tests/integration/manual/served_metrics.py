@@ -63,6 +63,7 @@ def agent_metrics(cairnd, cairn):
         agent = pool.add(start=False, endpoints=cluster.endpoints)
         template, target = agent.path / "template", agent.path / "target"
         template.write_text("{{key}}")
-        agent.write(f"watch: [web]\nfiles: [{{config: a/b/c, template: {template}, target: {target}}}]\n")
+        files = f"files: [{{config: a/b/c, template: {template}, target: {target}}}]"
+        agent.write(f"watch: [web]\n{files}\nconsul: {{listen: '127.0.0.1:{free_port()}'}}\n")
         agent.start()
         return scrape_all(lambda: ask_http(f"127.0.0.1:{agent.port}", "GET", "/metrics")[2], names)

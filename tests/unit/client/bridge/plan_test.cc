@@ -62,6 +62,19 @@ TEST_F(BridgePlanTest, OnlyTheLastHealthyCopyWaits) {
   EXPECT_THAT(Plan({}, {ListedCopy(b_)}, 100), ElementsAre("remove 10.0.0.2"));
 }
 
+TEST_F(BridgePlanTest, AYoungListProvesOnlyTheEndOfWhatItHasShown) {
+  rules_.trusts_source = false;
+  rules_.source_has_anchor = true;
+  const std::vector<Instance> copies = {ListedCopy(a_), ListedCopy(b_), Original("web", 3)};
+  EXPECT_THAT(Plan({a_}, copies), IsEmpty());
+  EXPECT_THAT(Plan({}, copies), ElementsAre("remove 10.0.0.1"));
+  memory_.seen.clear();  // as after each failed read
+  EXPECT_THAT(Plan({}, copies, 89), IsEmpty());
+  EXPECT_EQ(Plan({}, copies, 90).size(), 2u);
+  rules_.source_has_anchor = false;
+  EXPECT_THAT(Plan({}, copies, 900), IsEmpty());
+}
+
 TEST_F(BridgePlanTest, ALossOfManyWaitsOnlyIfTheSourceCanListAPart) {
   std::vector<Instance> copies;
   for (int host = 1; host <= 4; ++host) copies.push_back(ListedCopy(Original("web", host)));
@@ -169,6 +182,7 @@ class BridgeDay {
     const Rules rules{.bridge = "test",
                       .settle = absl::Seconds(has_guards_ ? 90 : 0),
                       .trusts_source = !has_guards_ || !from.is_empty || now_ >= from.faulty_until + 90,
+                      .source_has_anchor = now_ >= from.faulty_until,
                       .source_can_list_a_part = true};
     const Listing source = ListOf(from, is_calm), listed = ListOf(to, is_calm);
     const absl::Time now = absl::FromUnixSeconds(now_);

@@ -1,0 +1,165 @@
+#include "client/agent/consul/host_heartbeat.h"
+
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "common/message_text.h"
+#include "common/names/consul_host.h"
+#include "nlohmann/json.hpp"
+
+namespace cairn::agent {
+namespace {
+
+using boost::asio::ip::address;
+
+constexpr absl::Duration kBeatLimit = absl::Seconds(3);
+constexpr std::chrono::milliseconds kPauseAfterFailedBeat(500);
+constexpr std::chrono::seconds kPauseAfterRefusedBeat(2);
+
+std::optional<address> AddressInText(const std::string& text) {
+  boost::system::error_code error;
+  const address parsed = boost::asio::ip::make_address(text, error);
+  return error ? std::nullopt : std::optional(parsed);
+}
+
+bool IsOfThisMachine(boost::asio::io_context& io, const address& own) {
+  boost::system::error_code error;
+  boost::asio::ip::tcp::socket socket(io);
+  const boost::asio::ip::tcp::endpoint endpoint(own, 0);
+  if (!socket.open(endpoint.protocol(), error)) error = socket.bind(endpoint, error);
+  return error != boost::system::errc::address_not_available;
+}
+
+// `path` is a JSON pointer. Returns "" if the answer has no such text.
+std::string TextInAnswer(const HttpAnswer& answer, const char* path) {
+  const auto json = nlohmann::json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
+  const nlohmann::json::json_pointer pointer(path);
+  return answer.passes() && json.contains(pointer) && json[pointer].is_string()
+             ? json[pointer].get<std::string>()
+             : "";
+}
+
+}  // namespace
+
+HostHeartbeat::HostHeartbeat(boost::asio::io_context& io, const ConsulConfig& config, MemberChoice& members,
+                             const FreshLogins& logins, Logger& log)
+    : io_(io),
+      config_(config),
+      members_(members),
+      logins_(logins),
+      log_(log),
+      binding_header_(
+          absl::StrCat(consul_host::kTtlHeader, ": ", absl::ToInt64Seconds(config.host_ttl), "\r\n")),
+      address_(AddressInText(config.address)),
+      due_(io.get_executor()),
+      attempted_(io.get_executor()) {
+  members_.SetSource(address_);
+}
+
+Async<void> HostHeartbeat::Run() {
+  while (true) {
+    const absl::Status reachable = co_await members_.AwaitMember();
+    const SteadyClock::time_point began = SteadyClock::now();
+    is_due_ = false;
+    // It also tries while no member seems to answer, because each second counts at the end of a cut.
+    const bool is_answered = co_await Beat();
+    if (!is_answered && reachable.ok()) members_.Leave();
+    attempted_.WakeAll();
+    if (is_due_) continue;
+    const SteadyClock::duration period = absl::ToChronoNanoseconds(config_.host_ttl / 3);
+    co_await due_.WaitAtMost(!is_answered        ? kPauseAfterFailedBeat
+                             : problem().empty() ? began + period - SteadyClock::now()
+                                                 : kPauseAfterRefusedBeat);
+  }
+}
+
+void HostHeartbeat::BeatNow() {
+  is_due_ = true;
+  due_.WakeAll();
+}
+
+MemberCall HostHeartbeat::OwnCall(const char* method, const char* target) const {
+  const std::shared_ptr<const Logins> logins = logins_.Get();
+  MemberCall call{
+      .method = method, .target = target, .headers = logins->own_header, .time_limit = kBeatLimit};
+  if (call.headers.empty() && !logins->has_certificate && !logins->default_token.empty())
+    call.headers = absl::StrCat("X-Consul-Token: ", logins->default_token, "\r\n");
+  return call;
+}
+
+Async<bool> HostHeartbeat::Beat() {
+  const SteadyClock::time_point began = SteadyClock::now();
+  MemberCall beat = OwnCall("PUT", consul_host::kRenewalPath);
+  co_await members_.Send(beat);
+  const HttpAnswer& answer = beat.answer;
+  if (answer.passes()) {
+    const std::string ignored = TextInAnswer(answer, "/Ignored");
+    // Behind a proxy that the members know, they keep the hosts from replacing each other's services.
+    if (ignored == consul_host::kHiddenByProxy) {
+      node_status_ = absl::OkStatus();
+    } else {
+      CheckNode(TextInAnswer(answer, "/Node"), beat.local_address);
+    }
+    if (ignored.empty()) confirmed_at_ = began;
+    header_ = binding_header_;
+    has_had_answer_ = true;
+    SetProblem(MessageText(ignored));
+    co_return true;
+  }
+  // A member of an earlier release lacks the route, but names the node here.
+  MemberCall self = OwnCall("GET", "/v1/agent/self");
+  const bool is_refused =
+      answer.status == 401 || answer.status == 403 || answer.status == 404 || answer.status == 501;
+  if (is_refused || !has_had_answer_) co_await members_.Send(self);
+  CheckNode(TextInAnswer(self.answer, "/Config/NodeName"), self.local_address);
+  has_had_answer_ = has_had_answer_ || self.answer.status != 0;
+  if (!is_refused) {
+    if (!confirmed_at_.has_value() ||
+        began - *confirmed_at_ > absl::ToChronoNanoseconds(config_.host_ttl / 2))
+      SetProblem("no member confirms it");
+    co_return false;
+  }
+  header_.clear();
+  SetProblem(self.answer.passes()
+                 ? consul_host::kLevelTooLow
+                 : "the member refuses the agent's login: pass --token-file, --user or --cert of any user");
+  co_return true;
+}
+
+void HostHeartbeat::CheckNode(const std::string& node, const address& local) {
+  if (node.empty()) return;
+  node_ = node;
+  const std::optional<address> seen = AddressInText(node);
+  // The first connection decides, so that the node stays the same at other members. On loopback, a member
+  // names the node after its own address.
+  if (config_.address.empty() && (!address_.has_value() || !IsOfThisMachine(io_, *address_))) {
+    address_ = local.is_loopback() ? seen : local;
+    members_.SetSource(address_);
+  }
+  const bool is_own = !address_.has_value() || address_->is_loopback() || seen == address_;
+  if (is_own) {
+    node_status_ = absl::OkStatus();
+    return;
+  }
+  const bool was_ok = node_status_.ok();
+  node_status_ = absl::FailedPreconditionError(
+      absl::StrCat("the members see this host as ", MessageText(node), ", and not as ", address_->to_string(),
+                   ", so hosts could replace each other's services. If no other host has that address, write "
+                   "it as address: under consul: in the "
+                   "agent's file. If it is a proxy or a NAT, add it to the members' --consul-proxies"));
+  if (was_ok) log_.Error("Consul's requests are refused", {{"error", std::string(node_status_.message())}});
+}
+
+void HostHeartbeat::SetProblem(std::string problem) {
+  if (std::exchange(problem_, std::move(problem)) == problem_) return;
+  if (problem_.empty()) return log_.Info("the host's heartbeat works again");
+  log_.Warn("the host's heartbeat has no effect", {{"reason", problem_}});
+}
+
+Async<absl::Status> HostHeartbeat::AwaitNode() {
+  if (!has_had_answer_) co_await attempted_.Wait();
+  co_return has_had_answer_ ? node_status_ : absl::UnavailableError("no member has answered the agent yet");
+}
+
+}  // namespace cairn::agent

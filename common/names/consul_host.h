@@ -1,0 +1,21 @@
+// What agents and members tell each other about a host's life in Consul's API (docs/consul.md).
+#ifndef CAIRN_COMMON_NAMES_CONSUL_HOST_H_
+#define CAIRN_COMMON_NAMES_CONSUL_HOST_H_
+
+#include <cstdint>
+
+namespace cairn::consul_host {
+
+// Its value is a number of seconds.
+inline constexpr char kTtlHeader[] = "x-cairn-host-ttl";
+inline constexpr uint32_t kShortestTtlS = 20, kLongestTtlS = 600;
+
+// The answer has the field Node. If the member binds nothing to the host, Ignored has one of these reasons.
+inline constexpr char kRenewalPath[] = "/v1/agent/host/renew";
+inline constexpr char kLevelTooLow[] =
+    "it needs feature level 14: upgrade all members, then run cairn upgrade finish";
+inline constexpr char kHiddenByProxy[] = "a proxy hides the host: name the members themselves in --endpoints";
+
+}  // namespace cairn::consul_host
+
+#endif  // CAIRN_COMMON_NAMES_CONSUL_HOST_H_

@@ -1,0 +1,119 @@
+"""`cairn agent` with its port for Consul's clients, and hosts that can die."""
+
+import contextlib
+import json
+import subprocess
+
+from .agent import Agent
+from .auth import AuthCluster
+from .cluster import free_port
+from .consul import WAIT_SECONDS, ConsulApi
+from .logins import Cairn, set_up
+from .namespaces import SUBNET, NamespacedMember
+from .tls import TlsCluster
+from .waiting import wait_until
+
+
+class ConsulAgent(Agent):
+    """`api` calls its port. `settings` go into the file's section, with hyphens for underscores."""
+
+    def __init__(self, cli, endpoints, *options, port=None, **settings):
+        super().__init__(str(cli), endpoints)
+        self.options, self.endpoint = [str(option) for option in options], f"127.0.0.1:{port or free_port()}"
+        self.api = ConsulApi(self.endpoint)
+        self.set(**settings)
+
+    def set(self, **settings):
+        section = {"listen": self.endpoint} | {name.replace("_", "-"): str(value) for name, value in settings.items()}
+        self.write(f"consul: {json.dumps(section)}\n")
+
+    def report(self):
+        return self.get("/health")["consul"]
+
+    def member_in_use(self, cluster):
+        """Waits until its heartbeat has worked."""
+        report = wait_until(lambda: (now := self.report())["heartbeat_confirmed"] and now, WAIT_SECONDS, "a heartbeat")
+        return next(member for member in cluster.members if report["member"].endswith(member.endpoint))
+
+    def __enter__(self):
+        self.start()
+        return self
+
+    def __exit__(self, *_):
+        print(self.log())
+        self.close()
+
+
+@contextlib.contextmanager
+def cluster_at_newest_level(server, members=1, kind=AuthCluster, flags=()):
+    with kind(server, members, flags) as cluster:
+        for member in cluster.members:
+            wait_until(lambda one=member: binds_to_hosts(cluster, one), WAIT_SECONDS, "the feature level")
+        yield cluster
+
+
+def binds_to_hosts(cluster, member):
+    if isinstance(cluster, TlsCluster):
+        status, text = cluster.ask(cluster.members.index(member), "PUT", "/v1/agent/host/renew")
+        return status == 200 and "Ignored" not in str(text)
+    return "Ignored" not in ConsulApi(member.endpoint).put("agent/host/renew")
+
+
+def secure_for_agents(cli, cluster, folder):
+    """Turns logins on in a TlsCluster. Returns root's command line, an agent's options and the file of a default token.
+
+    The agent's certificate is root's, so that a test notices if the agent lends it.
+    """
+    tls = ["--cacert", cluster.ca.cert, "--cert", cluster.root.cert, "--key", cluster.root.key]
+    root = Cairn(cli, "--endpoints", ",".join(cluster.endpoints), *tls, "--timeout=60s")
+    set_up(root, "--closed", "--yes")
+    root.add_user("programs", "")
+    root("role", "grant", "programs", "service", "write", "--all")
+    (token := folder / "default.token").write_text(root("user", "token", "add", "programs").split()[0] + "\n")
+    return root, tls, token
+
+
+class Host(NamespacedMember):
+    """A program on a machine of its own, beside a NamespacedCluster. `ask` calls its loopback."""
+
+    def __init__(self, cluster, number, command):
+        address = f"{SUBNET}.{number}"
+        namespace = cluster._make_namespace(len(cluster._holders), address)
+        super().__init__(f"host{number}", command, address, 8500, cluster.directory / f"host{number}.log", namespace)
+
+    def ask(self, method, path, body=None):
+        command = ["curl", "-sS", "--noproxy", "*", "--fail-with-body", "-X", method, f"127.0.0.1:8500/v1/{path}"]
+        text = self._inside(*command, *(["-d", json.dumps(body)] if body else [])).stdout
+        return json.loads(text) if text else None
+
+    def start_and_wait(self):
+        self.start()
+        wait_until(lambda: self.ask("GET", "status/leader"), WAIT_SECONDS, f"{self.name} to answer")
+
+    def unplug(self, is_unplugged=True):
+        everybody = [f"{SUBNET}.0/24"] if is_unplugged else []
+        self.drop(everybody, everybody)
+
+    def take_lock(self, key):
+        session = self.ask("PUT", "session/create")["ID"]
+        assert self.ask("PUT", f"kv/{key}?acquire={session}")
+        return session
+
+    def begin_read(self, path):
+        command = ["curl", "-sS", "--noproxy", "*", "-w", "%{http_code}", f"127.0.0.1:8500/v1/{path}"]
+        return subprocess.Popen(["nsenter", f"--net={self.namespace}", *command], stdout=subprocess.PIPE, text=True)
+
+
+def host_with_agent(cli, cluster, number):
+    """Its agent has the default settings."""
+    (file := cluster.directory / "agent.yaml").write_text("consul:\n")
+    return Host(cluster, number, [str(cli), "agent", "--config", str(file), "--endpoints", ",".join(cluster.endpoints)])
+
+
+def consul_agent_command(program, folder, address, **settings):
+    """A real Consul on the default ports of `address`."""
+    settings |= {"bind_addr": address, "node_name": address, "data_dir": str(folder / address)}
+    (file := folder / f"{address}.json").write_text(json.dumps(settings | {"disable_update_check": True}))
+    return [str(program), "agent", f"-config-file={file}"]
+
+
