@@ -1,6 +1,5 @@
 #include "client/credential_files.h"
 
-#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <functional>
@@ -8,7 +7,6 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/crypto/trust.h"
@@ -132,29 +130,6 @@ absl::Status CheckTlsFiles(const ClientTlsFiles& files) {
   status.Update(CheckPemFile("certificate", files.cert_file, "CERTIFICATE"));
   status.Update(CheckPemFile("key", files.key_file, "PRIVATE KEY"));
   return status;
-}
-
-absl::StatusOr<TlsPems> ReadTlsPems(const ClientTlsFiles& files) {
-  if (absl::Status status = CheckTlsFiles(files); !status.ok()) return status;
-  TlsPems pems;
-  for (const auto& [path, text] :
-       {std::pair(&files.ca_file, &pems.ca), std::pair(&files.cert_file, &pems.cert),
-        std::pair(&files.key_file, &pems.key)}) {
-    if (path->empty()) continue;
-    absl::StatusOr<std::string> read = ReadCredentialFile("TLS", *path);
-    if (!read.ok()) return read.status();
-    *text = *std::move(read);
-  }
-  return pems;
-}
-
-absl::StatusOr<std::string> ReadTokenForHeader(const std::string& path) {
-  absl::StatusOr<std::string> token = ReadCredentialFile("token", path);
-  if (!token.ok()) return token;
-  if (token->starts_with("\xef\xbb\xbf")) token->erase(0, 3);
-  absl::StripAsciiWhitespace(&*token);
-  if (!token->empty() && std::ranges::all_of(*token, absl::ascii_isgraph)) return token;
-  return absl::InvalidArgumentError(absl::StrCat("the token file ", path, " must hold one token"));
 }
 
 std::shared_ptr<grpc::ChannelCredentials> TlsCredentialsOf(const ClientTlsFiles& files) {

@@ -26,16 +26,6 @@ absl::StatusOr<std::string> ReadCredentialFile(const char* kind, const std::stri
 // INVALID_ARGUMENT if a file cannot be read or holds something else, or if half of a key pair is missing.
 absl::Status CheckTlsFiles(const ClientTlsFiles& files);
 
-// A file that is not named gives an empty text. The errors are those of CheckTlsFiles.
-struct TlsPems {
-  std::string ca, cert, key;
-  bool operator==(const TlsPems&) const = default;
-};
-absl::StatusOr<TlsPems> ReadTlsPems(const ClientTlsFiles& files);
-
-// Returns the file's token without the white space around it. INVALID_ARGUMENT unless it fits into a header.
-absl::StatusOr<std::string> ReadTokenForHeader(const std::string& path);
-
 // The credentials verify the member's certificate and its host name. They read the files again every 5 s.
 std::shared_ptr<grpc::ChannelCredentials> TlsCredentialsOf(const ClientTlsFiles& files);
 

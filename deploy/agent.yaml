@@ -65,3 +65,9 @@ watch:
 #     # debounce: 500ms
 #     # check-timeout: 10s
 #     # reload-timeout: 30s
+
+# Answers Consul's clients on this host, in place of Consul's agent (docs/consul.md).
+# consul:
+#   listen: 127.0.0.1:8500
+#   # default-token-file: /etc/cairn/web.token  # for requests without a token
+#   # host-ttl: 30s

@@ -108,7 +108,7 @@ absl::Status Agent::CheckUnchanged(const AgentConfig& config) const {
       (config.mdns && mdns_config_ && config.mdns->interface != mdns_config_->interface)) {
     return changed("mdns");
   }
-  if (config.consul != consul_config_) return changed("consul");
+  if (config.consul != consul_config_) return changed("the section consul");
   if (config.has_cluster != has_cluster_) return changed("cluster");
   if (config.gossip.has_value() != (gossip_ != nullptr)) return changed("the use of gossip");
   if (config.gossip &&

@@ -175,6 +175,7 @@ void AddAgentCommand(CLI::App& app, client::Action* action) {
       "the cluster is away; renders configuration files from templates. SIGHUP reads the file again; a bad\n"
       "one is refused, and the old one stays. SIGTERM ends it: each service is deregistered,\n"
       "drained or kept, as the file says. docs/agent.md has the file.\n"
+      "With `consul:`, it answers Consul's clients on 127.0.0.1:8500 (docs/consul.md).\n"
       "With `cluster: none`, agents find each other's services by gossip and need no member "
       "(docs/gossip.md).\n\n"
       "Examples:\n"

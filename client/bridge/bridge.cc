@@ -166,13 +166,14 @@ class Bridge {
     Memory memory;
     uint64_t seen_version = 0, seen_doubts = 0, seen_source_doubts = 0;
     absl::Time anchor_written_at = SteadyNow();
-    bool has_more = true;
+    bool has_more = true, is_at_rest = false;
     while (!stop_) {
       std::unique_lock lock(mutex_);
-      changed_.wait_for(lock, std::chrono::milliseconds(500),
-                        [&] { return has_more || version_ != seen_version; });
+      const bool has_news = changed_.wait_for(lock, std::chrono::milliseconds(500),
+                                              [&] { return has_more || version_ != seen_version; });
+      if (!has_news && is_at_rest) continue;
       seen_version = version_;
-      has_more = false;
+      has_more = is_at_rest = false;
       if (!source.read.ok() || !target.read.ok()) continue;
       const Listing from = source.listing, to = target.listing;
       rules.trusts_source = SteadyNow() >= source.trusted_from;
@@ -194,6 +195,10 @@ class Bridge {
       }
       std::vector<Write> writes = PlanWrites(from, to, rules, SteadyNow(), &memory);
       has_more = writes.size() > kWritesInOnePass;
+      // Only a new list can then cause a write.
+      is_at_rest = writes.empty() && rules.trusts_source &&
+                   FindAnchor(to, name_, &target == &cairn_) != nullptr && memory.recent.empty() &&
+                   memory.refused.empty() && memory.missing_since.empty();
       if (has_more) writes.resize(kWritesInOnePass);
       const absl::Status reached = Send(target.registry, std::move(writes), &memory);
       NoteWriteProblem(target, reached, memory);

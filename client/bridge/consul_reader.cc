@@ -21,8 +21,9 @@
 namespace cairn::client::bridge {
 namespace {
 
-constexpr size_t kReadingThreads = 8;
-constexpr std::chrono::seconds kWholeReadsApart(5), kWholeReadAtLatest(60);
+constexpr size_t kReadingThreads = 8, kServicesInOnePart = 32;
+// A round reads all services.
+constexpr std::chrono::seconds kRoundsApart(5), kRoundAtLatest(60);
 // Consul allows 64 pairs, and a copy needs two of its own.
 constexpr size_t kMostPairs = 62, kLongestKey = 128, kLongestValue = 512;
 
@@ -113,10 +114,10 @@ class Watch {
  public:
   Watch(Servers& servers, const std::atomic<bool>& stop) : servers_(servers), stop_(stop) {}
 
-  // Waits briefly for news. The catalog's change stays behind unless the caller `takes_catalog`.
-  News Take(bool takes_catalog) {
+  // It waits only briefly. The catalog's change stays behind unless the caller `takes_catalog`.
+  News Take(bool waits, bool takes_catalog) {
     std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, std::chrono::milliseconds(200),
+    changed_.wait_for(lock, std::chrono::milliseconds(waits ? 200 : 0),
                       [this] { return !news_.services.empty() || !news_.nodes.empty(); });
     News taken = std::exchange(news_, {});
     if (!takes_catalog) news_.catalog_has_changed = std::exchange(taken.catalog_has_changed, false);
@@ -211,11 +212,16 @@ absl::StatusOr<std::set<std::string>> ConsulReader::ReadCatalog() {
   return names;
 }
 
-absl::StatusOr<Listing> ConsulReader::Read() {
+absl::StatusOr<std::set<std::string>> ConsulReader::AllNames() {
   absl::StatusOr<std::set<std::string>> names = ReadCatalog();
-  if (!names.ok()) return names.status();
+  if (!names.ok()) return names;
   for (const auto& [name, instances] : listing_.services) names->insert(name);
-  return ReadServices(*names);
+  return names;
+}
+
+absl::StatusOr<Listing> ConsulReader::Read() {
+  const absl::StatusOr<std::set<std::string>> names = AllNames();
+  return names.ok() ? ReadServices(*names) : names.status();
 }
 
 // Consul hides the instances on nodes that a token may not read, but its catalog still names their service.
@@ -266,8 +272,8 @@ absl::StatusOr<std::set<std::string>> ConsulReader::ReadEach(const std::set<std:
       failure.Update(status);
     } else if (instances.empty()) {
       listing_.services.erase(name);
-    } else {
-      listing_.services[name] = std::make_shared<const std::vector<Instance>>(std::move(instances));
+    } else if (auto& known = listing_.services[name]; known == nullptr || *known != instances) {
+      known = std::make_shared<const std::vector<Instance>>(std::move(instances));
     }
   });
   if (!failure.ok()) return failure;
@@ -277,23 +283,35 @@ absl::StatusOr<std::set<std::string>> ConsulReader::ReadEach(const std::set<std:
 void ConsulReader::Follow(const std::atomic<bool>& stop,
                           const std::function<void(absl::StatusOr<Listing>)>& report) {
   Watch watch(servers_, stop);
-  auto whole_read_at = std::chrono::steady_clock::now();
+  auto round_began = std::chrono::steady_clock::now();
+  std::set<std::string> round;  // what this round has not read yet
   bool is_current = true;
   while (!stop) {
-    const auto age = std::chrono::steady_clock::now() - whole_read_at;
-    News news = watch.Take(/*takes_catalog=*/age >= kWholeReadsApart);
-    listing_.ForEach([&news](const Instance& instance) {
-      if (news.nodes.contains(instance.node)) news.services.insert(absl::AsciiStrToLower(instance.service));
-    });
-    // A changed right changes no index, so it reads everything from time to time.
-    const bool reads_all = !is_current || news.catalog_has_changed || age >= kWholeReadAtLatest;
-    if (news.failure.ok() && !reads_all && news.services.empty()) continue;
+    const auto age = std::chrono::steady_clock::now() - round_began;
+    News news = watch.Take(/*waits=*/round.empty(), /*takes_catalog=*/round.empty() && age >= kRoundsApart);
+    // A changed right changes no index, so a round also begins from time to time.
+    if (news.failure.ok() && (news.catalog_has_changed || (round.empty() && age >= kRoundAtLatest))) {
+      round_began = std::chrono::steady_clock::now();
+      const absl::StatusOr<std::set<std::string>> names = AllNames();
+      news.failure = names.status();
+      if (names.ok()) round = *names;
+    }
+    // A round goes on in small parts, so that no change of health waits for all services.
+    for (size_t i = 0; i < kServicesInOnePart && !round.empty(); ++i)
+      news.services.insert(round.extract(round.begin()));
+    if (!news.nodes.empty()) {
+      listing_.ForEach([&news](const Instance& instance) {
+        if (news.nodes.contains(instance.node)) news.services.insert(absl::AsciiStrToLower(instance.service));
+      });
+    }
+    if (is_current && news.failure.ok() && news.services.empty()) continue;
+    const Listing before = listing_;
     absl::StatusOr<Listing> listing = !news.failure.ok() ? news.failure
-                                      : reads_all        ? Read()
-                                                         : ReadServices(news.services);
-    if (reads_all) whole_read_at = std::chrono::steady_clock::now();
-    is_current = listing.ok();
-    if (!stop) report(std::move(listing));
+                                      : is_current       ? ReadServices(news.services)
+                                                         : Read();
+    const bool is_news =
+        !std::exchange(is_current, listing.ok()) || !listing.ok() || listing->services != before.services;
+    if (is_news && !stop) report(std::move(listing));
     if (!is_current) Pause(absl::Seconds(1), stop);
   }
 }

@@ -35,6 +35,8 @@ class ConsulReader {
 
  private:
   absl::StatusOr<std::set<std::string>> ReadCatalog();
+  // Those of the catalog, and those that may have left it.
+  absl::StatusOr<std::set<std::string>> AllNames();
   absl::StatusOr<Listing> ReadServices(const std::set<std::string>& names);
   // Updates `listing_`, and returns the names without any entry.
   absl::StatusOr<std::set<std::string>> ReadEach(const std::set<std::string>& names);

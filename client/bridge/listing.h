@@ -23,6 +23,7 @@ enum class Health : uint8_t { kPassing, kWarning, kFailing, kDrained };
 using Metadata = std::map<std::string, std::string>;
 
 struct Instance {
+  bool operator==(const Instance&) const = default;
   bool is_original() const { return mark.empty(); }
   bool is_copy_by(const std::string& bridge) const { return mark == bridge && id.starts_with(kCopyPrefix); }
   bool is_healthy() const { return health <= Health::kWarning; }

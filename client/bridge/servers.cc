@@ -18,6 +18,7 @@
 #include "client/credential_files.h"
 #include "common/http/client_connection.h"
 #include "common/http/client_tls.h"
+#include "common/http/login_files.h"
 #include "common/message_text.h"
 
 namespace cairn::client::bridge {
@@ -144,8 +145,11 @@ class HttpServers final : public Servers {
 
  private:
   absl::StatusOr<TlsContext> ReadTlsFiles() const {
-    const absl::StatusOr<TlsPems> pems =
-        ReadTlsPems({options_.ca_file, options_.cert_file, options_.key_file});
+    if (absl::Status status =
+            client::CheckTlsFiles({options_.ca_file, options_.cert_file, options_.key_file});
+        !status.ok())
+      return status;
+    const absl::StatusOr<TlsPems> pems = ReadTlsPems(options_.ca_file, options_.cert_file, options_.key_file);
     if (!pems.ok()) return pems.status();
     absl::StatusOr<asio::ssl::context> context = ClientTlsWithCertificate(pems->ca, pems->cert, pems->key);
     if (!context.ok()) return context.status();

@@ -2,7 +2,7 @@
 # It stays outside the unit, so that the other users of common/ need no libssl.
 unset(cairn_unit)
 cairn_library(cairn_http_client WARM
-  SOURCES answer_head.cc ask_once.cc client_connection.cc client_tls.cc request_thread.cc
+  SOURCES answer_head.cc ask_once.cc client_connection.cc client_tls.cc login_files.cc request_thread.cc
   SEPARATE asio_ssl.cc
   LINK cairn_names cairn_net cairn_x509 OpenSSL::SSL)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -10,6 +10,9 @@ namespace cairn::consul_host {
 inline constexpr char kTtlHeader[] = "x-cairn-host-ttl";
 inline constexpr uint32_t kShortestTtlS = 20, kLongestTtlS = 600;
 
+// The answer to status/leader has it while the member's data is so old that agents should use another member.
+inline constexpr char kBehindHeader[] = "X-Cairn-Behind";
+
 // The answer has the field Node. If the member binds nothing to the host, Ignored has one of these reasons.
 inline constexpr char kRenewalPath[] = "/v1/agent/host/renew";
 inline constexpr char kLevelTooLow[] =

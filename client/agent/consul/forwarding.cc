@@ -36,6 +36,12 @@ constexpr std::chrono::seconds kTimeForAnswer(60);  // for a program to read it
 
 auto ErrorInto(error_code& error) { return asio::redirect_error(asio::use_awaitable, error); }
 
+// Another member may do better. Status 503 alone says nothing, because it also reports a critical service.
+bool BlamesItsMember(const HttpAnswer& answer) {
+  return (answer.status == 500 && answer.body.starts_with("No cluster leader")) ||
+         (answer.status == 503 && answer.body.starts_with(R"({"code":"UNAVAILABLE")"));
+}
+
 std::string HeadOfAnswer(const HttpAnswer& answer, bool keeps_alive) {
   const std::string reason = answer.reason.empty()
                                  ? std::string(http::obsolete_reason(http::int_to_status(answer.status)))
@@ -190,7 +196,7 @@ Async<HttpAnswer> Forwarding::Forward(Program& program, MemberCall call) {
     if (wait.has_value()) ignored = program.socket.cancel(ignored);
   };
   if (wait.has_value()) program.WatchForHangUp(call, waiting);
-  for (int attempt = 0; attempt < kMostAttempts && !program.has_left; ++attempt) {
+  for (int attempt = 0, failures = 0; failures < kMostAttempts && !program.has_left; ++attempt, ++failures) {
     absl::Status status = co_await members_.AwaitMember();
     if (status.ok()) status = co_await heartbeat_.AwaitNode();
     if (!status.ok() || program.has_left) co_return OwnConsulAnswer(500, std::string(status.message()));
@@ -201,7 +207,21 @@ Async<HttpAnswer> Forwarding::Forward(Program& program, MemberCall call) {
       // A member adds up to a sixteenth.
       call.time_limit = std::max(left, absl::ZeroDuration()) * 17 / 16 + absl::Seconds(15);
     }
+    const size_t member = members_.position();
+    const SteadyClock::time_point sent = SteadyClock::now();
     co_await members_.Send(call);
+    // A long query may outlast any number of members.
+    if (wait.has_value() && absl::FromChrono(sent - began) < *wait &&
+        SteadyClock::now() - sent > std::chrono::seconds(1))
+      failures = 0;
+    if (BlamesItsMember(call.answer)) {
+      call.problem = call.answer.body;
+      if (member == members_.position()) {
+        members_.Leave(/*is_stopping=*/absl::StrContains(call.answer.body, "this member stops"));
+        if (is_read) co_await members_.AwaitSearch();
+      }
+      if (is_read && member != members_.position()) continue;
+    }
     if (call.answer.status != 0) co_return std::move(call.answer);
     if (!call.is_cancelled) members_.Suspect();
     if (call.was_sent && !is_read)

@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/agent/consul/host_address.h"
 #include "common/message_text.h"
 #include "common/names/consul_host.h"
 #include "nlohmann/json.hpp"
@@ -13,22 +14,16 @@ namespace {
 
 using boost::asio::ip::address;
 
+// It does not follow host-ttl, because what was bound before a change of that setting keeps its old TTL.
+constexpr std::chrono::milliseconds kBeatPeriod(consul_host::kShortestTtlS * 1000 / 3);
 constexpr absl::Duration kBeatLimit = absl::Seconds(3);
-constexpr std::chrono::milliseconds kPauseAfterFailedBeat(500);
+constexpr std::chrono::milliseconds kPauseAfterFailedBeat(1000);
 constexpr std::chrono::seconds kPauseAfterRefusedBeat(2);
 
 std::optional<address> AddressInText(const std::string& text) {
   boost::system::error_code error;
   const address parsed = boost::asio::ip::make_address(text, error);
   return error ? std::nullopt : std::optional(parsed);
-}
-
-bool IsOfThisMachine(boost::asio::io_context& io, const address& own) {
-  boost::system::error_code error;
-  boost::asio::ip::tcp::socket socket(io);
-  const boost::asio::ip::tcp::endpoint endpoint(own, 0);
-  if (!socket.open(endpoint.protocol(), error)) error = socket.bind(endpoint, error);
-  return error != boost::system::errc::address_not_available;
 }
 
 // `path` is a JSON pointer. Returns "" if the answer has no such text.
@@ -51,7 +46,7 @@ HostHeartbeat::HostHeartbeat(boost::asio::io_context& io, const ConsulConfig& co
       log_(log),
       binding_header_(
           absl::StrCat(consul_host::kTtlHeader, ": ", absl::ToInt64Seconds(config.host_ttl), "\r\n")),
-      address_(AddressInText(config.address)),
+      address_(config.address.empty() ? AddressTowards(io, members.all()) : AddressInText(config.address)),
       due_(io.get_executor()),
       attempted_(io.get_executor()) {
   members_.SetSource(address_);
@@ -67,9 +62,8 @@ Async<void> HostHeartbeat::Run() {
     if (!is_answered && reachable.ok()) members_.Leave();
     attempted_.WakeAll();
     if (is_due_) continue;
-    const SteadyClock::duration period = absl::ToChronoNanoseconds(config_.host_ttl / 3);
     co_await due_.WaitAtMost(!is_answered        ? kPauseAfterFailedBeat
-                             : problem().empty() ? began + period - SteadyClock::now()
+                             : problem().empty() ? began + kBeatPeriod - SteadyClock::now()
                                                  : kPauseAfterRefusedBeat);
   }
 }
@@ -101,7 +95,7 @@ Async<bool> HostHeartbeat::Beat() {
     } else {
       CheckNode(TextInAnswer(answer, "/Node"), beat.local_address);
     }
-    if (ignored.empty()) confirmed_at_ = began;
+    if (ignored.empty() && node_status_.ok()) confirmed_at_ = began;
     header_ = binding_header_;
     has_had_answer_ = true;
     SetProblem(MessageText(ignored));
@@ -115,9 +109,14 @@ Async<bool> HostHeartbeat::Beat() {
   CheckNode(TextInAnswer(self.answer, "/Config/NodeName"), self.local_address);
   has_had_answer_ = has_had_answer_ || self.answer.status != 0;
   if (!is_refused) {
-    if (!confirmed_at_.has_value() ||
-        began - *confirmed_at_ > absl::ToChronoNanoseconds(config_.host_ttl / 2))
-      SetProblem("no member confirms it");
+    const std::string cause = answer.status == 0
+                                  ? beat.problem
+                                  : absl::StrCat("HTTP ", answer.status, ": ",
+                                                 absl::StripAsciiWhitespace(answer.body.substr(0, 200)));
+    // Only the first cause is logged.
+    if ((!confirmed_at_.has_value() || began - *confirmed_at_ > 2 * kBeatPeriod) &&
+        !problem_.starts_with("no member"))
+      SetProblem("no member confirms it: " + MessageText(cause));
     co_return false;
   }
   header_.clear();
@@ -131,23 +130,25 @@ void HostHeartbeat::CheckNode(const std::string& node, const address& local) {
   if (node.empty()) return;
   node_ = node;
   const std::optional<address> seen = AddressInText(node);
-  // The first connection decides, so that the node stays the same at other members. On loopback, a member
-  // names the node after its own address.
-  if (config_.address.empty() && (!address_.has_value() || !IsOfThisMachine(io_, *address_))) {
-    address_ = local.is_loopback() ? seen : local;
+  // On loopback, a member names the node after its own address, which may be a host name.
+  const bool is_local_member =
+      local.is_loopback() && (!seen.has_value() || seen->is_loopback() || IsOfThisMachine(io_, *seen));
+  // There was no route at the start, or the machine has got another address since.
+  if (config_.address.empty() && (!address_.has_value() || !IsOfThisMachine(io_, *address_)) &&
+      (is_local_member || !local.is_loopback())) {
+    address_ = is_local_member ? seen : local;
     members_.SetSource(address_);
   }
-  const bool is_own = !address_.has_value() || address_->is_loopback() || seen == address_;
-  if (is_own) {
+  if (is_local_member || (seen.has_value() && seen == address_)) {
     node_status_ = absl::OkStatus();
     return;
   }
   const bool was_ok = node_status_.ok();
   node_status_ = absl::FailedPreconditionError(
-      absl::StrCat("the members see this host as ", MessageText(node), ", and not as ", address_->to_string(),
-                   ", so hosts could replace each other's services. If no other host has that address, write "
-                   "it as address: under consul: in the "
-                   "agent's file. If it is a proxy or a NAT, add it to the members' --consul-proxies"));
+      absl::StrCat("the members see this host as ", MessageText(node), ", and not as ",
+                   address_.value_or(local).to_string(), ". If only this host uses ", MessageText(node),
+                   ", write it as address under consul in the agent's file. If hosts share it, "
+                   "they could replace each other's services: add it to the members' --consul-proxies"));
   if (was_ok) log_.Error("Consul's requests are refused", {{"error", std::string(node_status_.message())}});
 }
 

@@ -1,5 +1,5 @@
-// Tells the cluster three times in each TTL that this host is alive. The answers also show whether the
-// members see the host under its own address.
+// Tells the cluster at least three times in each TTL that this host is alive. The answers also show whether
+// the members see the host under its own address.
 //
 // Thread safety: the listener's thread.
 #ifndef CAIRN_CLIENT_AGENT_CONSUL_HOST_HEARTBEAT_H_
@@ -49,7 +49,7 @@ class HostHeartbeat {
   Logger& log_;
   const std::string binding_header_;
   std::string header_ = binding_header_;
-  std::optional<boost::asio::ip::address> address_;  // from the file, or else from the first connection
+  std::optional<boost::asio::ip::address> address_;  // from the file, or else from the route to the members
   std::string node_, problem_;
   absl::Status node_status_;
   std::optional<SteadyClock::time_point> confirmed_at_;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/credential_files.h"
 #include "common/http/client_tls.h"
+#include "common/http/login_files.h"
 
 namespace cairn::agent {
 
@@ -22,7 +23,7 @@ class FreshLogins::Reader {
     logins.has_certificate = !files_.cert_file.empty();
     absl::Status status = files_.needs_tls ? ReadTls(&logins) : absl::OkStatus();
     if (!files_.default_token_file.empty()) {
-      const absl::StatusOr<std::string> token = client::ReadTokenForHeader(files_.default_token_file);
+      const absl::StatusOr<std::string> token = ReadTokenForHeader(files_.default_token_file);
       status.Update(token.status());
       if (token.ok()) logins.default_token = *token;
     }
@@ -32,7 +33,7 @@ class FreshLogins::Reader {
                        absl::Base64Escape(absl::StrCat(files_.user, ":", files_.password)), "\r\n");
     } else if (!files_.token_file.empty()) {
       // Like the agent's other calls, the heartbeat waits for a token file that is not there yet.
-      const absl::StatusOr<std::string> token = client::ReadTokenForHeader(files_.token_file);
+      const absl::StatusOr<std::string> token = ReadTokenForHeader(files_.token_file);
       if (token.ok()) logins.own_header = absl::StrCat("Authorization: Bearer ", *token, "\r\n");
     }
     const std::scoped_lock lock(mutex_);
@@ -47,8 +48,10 @@ class FreshLogins::Reader {
 
  private:
   absl::Status ReadTls(Logins* logins) {
-    absl::StatusOr<client::TlsPems> pems =
-        client::ReadTlsPems({files_.ca_file, files_.cert_file, files_.key_file});
+    if (absl::Status status = client::CheckTlsFiles({files_.ca_file, files_.cert_file, files_.key_file});
+        !status.ok())
+      return status;
+    absl::StatusOr<TlsPems> pems = ReadTlsPems(files_.ca_file, files_.cert_file, files_.key_file);
     if (!pems.ok() || (logins->tls != nullptr && *pems == pems_)) return pems.status();
     absl::StatusOr<boost::asio::ssl::context> context =
         ClientTlsWithCertificate(pems->ca, pems->cert, pems->key);
@@ -59,7 +62,7 @@ class FreshLogins::Reader {
   }
 
   const LoginFiles files_;
-  client::TlsPems pems_;
+  TlsPems pems_;
   std::mutex mutex_;
   std::shared_ptr<const Logins> logins_ = std::make_shared<const Logins>();
 };

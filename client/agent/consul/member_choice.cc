@@ -1,5 +1,6 @@
 #include "client/agent/consul/member_choice.h"
 
+#include <algorithm>
 #include <random>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "boost/asio/co_spawn.hpp"
 #include "boost/asio/detached.hpp"
+#include "common/names/consul_host.h"
 
 namespace cairn::agent {
 namespace {
@@ -58,15 +60,19 @@ MemberChoice::MemberChoice(boost::asio::io_context& io, std::vector<server::Chec
 MemberChoice::~MemberChoice() = default;
 
 Async<void> MemberChoice::Run() {
-  while (true) {
+  for (std::chrono::milliseconds pause = kProbePause;;) {
+    const size_t before = current_;
     const Seen seen = co_await Probe(current_, kProbeLimit);
-    const bool is_well = seen == Seen::kWithLeader && !std::exchange(wants_to_leave_, false);
+    const bool is_well = seen == Seen::kWithLeader && !wants_to_leave_;
     if (seen != Seen::kSilent) SetReachable(absl::OkStatus());
     if (seen == Seen::kSilent && reachable_.ok()) is_in_doubt_ = true;
-    if (!is_well) co_await LookForAnother(seen);
-    is_in_doubt_ = false;
+    if (!is_well) co_await LookForAnother(seen, /*takes_any=*/seen == Seen::kSilent || is_member_stopping_);
+    // During a long outage, a fleet of agents must not flood the members with handshakes.
+    pause = is_well ? kProbePause : has_no_choice_ ? std::min(pause * 3 / 2, kProbePause) : kPauseInTrouble;
+    has_no_choice_ = !is_well && current_ == before;
+    is_in_doubt_ = wants_to_leave_ = is_member_stopping_ = false;
     decided_.WakeAll();
-    co_await probe_due_.WaitAtMost(is_well ? kProbePause : kPauseInTrouble);
+    co_await probe_due_.WaitAtMost(pause);
   }
 }
 
@@ -78,8 +84,9 @@ Async<MemberChoice::Seen> MemberChoice::Probe(size_t member, absl::Duration limi
     co_return Seen::kSilent;
   }
   // A member that limits a rate is overloaded at worst, and its callers would take that load along.
-  const bool has_leader =
-      call.answer.status == 429 || (call.answer.passes() && !call.answer.body.starts_with("\"\""));
+  const HttpAnswer& answer = call.answer;
+  const bool has_leader = answer.status == 429 || (answer.passes() && !answer.body.starts_with("\"\"") &&
+                                                   !answer.headers.contains(consul_host::kBehindHeader));
   co_return has_leader ? Seen::kWithLeader : Seen::kWithoutLeader;
 }
 
@@ -91,7 +98,7 @@ Async<void> MemberChoice::ProbeFor(std::shared_ptr<Search> search, size_t member
   search->news.WakeAll();
 }
 
-Async<void> MemberChoice::LookForAnother(Seen of_current) {
+Async<void> MemberChoice::LookForAnother(Seen of_current, bool takes_any) {
   const bool was_silent = of_current == Seen::kSilent;
   const auto search = std::make_shared<Search>(Search{Wakeup(io_.get_executor())});
   // Only one connection may have failed, so a silent member gets a second chance.
@@ -105,7 +112,7 @@ Async<void> MemberChoice::LookForAnother(Seen of_current) {
   }
   while (search->running > 0 && !search->with_leader.has_value()) co_await search->news.Wait();
   const std::optional<size_t> found =
-      search->with_leader.has_value() || !was_silent ? search->with_leader : search->without_leader;
+      search->with_leader.has_value() || !takes_any ? search->with_leader : search->without_leader;
   if (found.has_value()) {
     MoveTo(*found, was_silent);
     SetReachable(absl::OkStatus());
@@ -150,9 +157,15 @@ void MemberChoice::Suspect() {
   probe_due_.WakeAll();
 }
 
-void MemberChoice::Leave() {
+void MemberChoice::Leave(bool is_stopping) {
   wants_to_leave_ = true;
-  probe_due_.WakeAll();
+  is_member_stopping_ = is_member_stopping_ || is_stopping;
+  if (is_stopping) has_no_choice_ = false;
+  if (!has_no_choice_) probe_due_.WakeAll();
+}
+
+Async<void> MemberChoice::AwaitSearch() {
+  if (!has_no_choice_) co_await decided_.Wait();
 }
 
 Async<void> MemberChoice::Send(MemberCall& call) {
@@ -184,7 +197,14 @@ Async<void> MemberChoice::SendTo(size_t member, MemberCall& call) {
   if (is_open) {
     link->connection.StartClock(call.time_limit);
   } else {
-    const ClientConnection::Route route{.url = url, .tls = link->tls.get(), .source = source_};
+    // From an address of the other family, the host would be another node.
+    const auto check_family = [source = source_](const ClientConnection::Endpoint& endpoint) {
+      if (!source.has_value() || source->is_v4() == endpoint.address().is_v4()) return absl::OkStatus();
+      return absl::FailedPreconditionError("its address is not of the same family as this host's, " +
+                                           source->to_string());
+    };
+    const ClientConnection::Route route{
+        .url = url, .tls = link->tls.get(), .check_address = check_family, .source = source_};
     is_open = co_await link->connection.Open(route);
   }
   if (is_open && !call.is_cancelled) {

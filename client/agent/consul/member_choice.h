@@ -1,5 +1,5 @@
 // Chooses the member that gets Consul's requests, and keeps connections to it. It probes that member every
-// two seconds, and moves on when the member falls silent or has no leader.
+// two seconds, and moves on when the member falls silent, has no leader or is behind.
 //
 // Thread safety: the listener's thread.
 #ifndef CAIRN_CLIENT_AGENT_CONSUL_MEMBER_CHOICE_H_
@@ -60,23 +60,32 @@ class MemberChoice {
 
   // A call has got no answer, so the member is probed at once.
   void Suspect();
-  // The member answers, but cannot do its work. Another one is preferred.
-  void Leave();
+  // The member answers, but cannot do its work. Another one with a leader is preferred. If this one
+  // `is_stopping`, any other will do.
+  void Leave(bool is_stopping = false);
+  // Call it after Leave(). It does not wait if the last search has found no better member.
+  Async<void> AwaitSearch();
 
   void SetSource(std::optional<boost::asio::ip::address> source) { source_ = std::move(source); }
+  const std::vector<server::CheckUrl>& all() const { return members_; }
+  size_t position() const { return current_; }
   std::string member() const { return members_[current_].ToString(); }
   const absl::Status& reachable() const { return reachable_; }
 
  private:
   struct Link;
-  enum class Seen : uint8_t { kSilent, kWithoutLeader, kWithLeader };
+  enum class Seen : uint8_t {
+    kSilent,
+    kWithoutLeader,
+    kWithLeader
+  };  // One that is behind counts as without.
   struct Search;
 
   Async<void> SendTo(size_t member, MemberCall& call);
   std::unique_ptr<Link> TakeIdleLink();
   Async<Seen> Probe(size_t member, absl::Duration limit);
   Async<void> ProbeFor(std::shared_ptr<Search> search, size_t member);
-  Async<void> LookForAnother(Seen of_current);
+  Async<void> LookForAnother(Seen of_current, bool takes_any);
   void MoveTo(size_t member, bool was_silent);
   void SetReachable(absl::Status status);
 
@@ -90,7 +99,7 @@ class MemberChoice {
   size_t current_;
   absl::Status reachable_;
   std::vector<std::string> problems_;  // of each member's last probe
-  bool is_in_doubt_ = true, wants_to_leave_ = false;
+  bool is_in_doubt_ = true, wants_to_leave_ = false, is_member_stopping_ = false, has_no_choice_ = false;
   Wakeup probe_due_, decided_;
   std::vector<std::unique_ptr<Link>> idle_;  // to the chosen member
   std::set<MemberCall*> calls_;

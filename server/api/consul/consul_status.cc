@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/names/consul_host.h"
 #include "common/url.h"
 #include "common/version.h"
 #include "server/api/consul/consul_query.h"
@@ -96,7 +97,11 @@ void AddStatusRoutes(HttpRouter& router, const ConsulOptionsPtr& options) {
     for (const MemberInfo& member : options->members()) {
       if (member.id == options->leader()) leader = MemberAddressOf(member);
     }
-    reply(ConsulAnswer(leader));
+    HttpResponse answer = ConsulAnswer(leader);
+    // Agents ask every two seconds, so they leave before their reads of locks fail.
+    if (options->age() >= kConsulMaxAge - absl::Seconds(4))
+      answer.headers.emplace_back(consul_host::kBehindHeader, "true");
+    reply(std::move(answer));
   });
   router.Add("GET", "/v1/status/peers", Rule::kOpen, [options](const HttpRequest&, HttpReply reply) {
     ConsulJson peers = ConsulJson::array();

@@ -20,7 +20,7 @@ PROGRAMS = ["consul"]
 pytestmark = [needs_maven, needs_postgresql]
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="session")
 def java(build_directory):
     return build_java(pathlib.Path(__file__).parents[1] / "clients/spring", build_directory)
 

@@ -13,6 +13,7 @@ from harness.consul import WAIT_SECONDS, ConsulApi
 from harness.consul_agent import ConsulAgent, cluster_at_newest_level, secure_for_agents
 from harness.logins import own_settings
 from harness.peer_relay import PeerRelay
+from harness.slow import SlowDisks
 from harness.tls import TlsCluster
 from released.programs import released_programs, why_unavailable
 
@@ -129,15 +130,16 @@ def test_the_agent_never_lends_its_certificate(cli, server, tmp_path):
 
 
 @pytest.mark.default_times
-@pytest.mark.parametrize("fault", ["kill", "freeze", "cut off"])
+@pytest.mark.parametrize("fault", ["stop", "kill", "freeze", "cut off", "hung disk"])
 def test_a_blocking_query_outlasts_its_member_and_a_write_is_not_repeated(cli, server, fault):
     with (
         Cluster(server, start=False) as cluster,
         contextlib.closing(PeerRelay(cluster)) as relay,
         concurrent.futures.ThreadPoolExecutor() as pool,
     ):
+        disks = SlowDisks(cluster)
         cluster.start()
-        with ConsulAgent(cli, cluster.endpoints) as agent:
+        with ConsulAgent(cli, cluster.endpoints, host_ttl="10m") as agent:
             wait_until(lambda: agent.api.acquire("lock", agent.api.session()), WAIT_SECONDS, "a lock")
             lost = agent.member_in_use(cluster)
             others = [member for member in cluster.members if member is not lost]
@@ -146,7 +148,10 @@ def test_a_blocking_query_outlasts_its_member_and_a_write_is_not_repeated(cli, s
             index = agent.api.ask("GET", "kv/lock").index
             changed = pool.submit(agent.api.get, f"kv/lock?raw&index={index}&wait=80s")
             wait_until(lambda: held_reads(lost) == 1, WAIT_SECONDS, "the query")
-            {"kill": lost.kill, "freeze": lost.pause, "cut off": lambda: relay.cut_off(lost)}[fault]()
+            faults = {"stop": lost.terminate, "kill": lost.kill, "freeze": lost.pause}
+            (faults | {"cut off": lambda: relay.cut_off(lost), "hung disk": lambda: disks.delay([lost])})[fault]()
+            if fault == "hung disk":
+                wait_until(lambda: ConsulApi(others[0].endpoint).put("kv/other", "1"), WAIT_SECONDS, "a write")
             if fault == "freeze":
                 answer = agent.api.ask("PUT", "kv/once", "1")
                 assert answer.status == 500 and "may or may not" in answer.text

@@ -44,6 +44,8 @@ def test_a_dead_host_loses_its_lock_and_service_and_a_short_fault_loses_nothing(
         mending = threading.Timer(15, cut.unplug, [False])
         mending.start()
         assert restarted.terminate() == 0
+        # What is bound keeps its TTL, so a longer one must not slow the heartbeat.
+        (cluster.directory / "agent.yaml").write_text("consul: {host-ttl: 10m}\n")
         restarted.start_and_wait()
         # The holder learns of the cut while it still has the lock.
         assert reading.communicate()[0].endswith("500")
@@ -108,6 +110,14 @@ def test_a_shared_address_is_refused_unless_somebody_vouches_for_it(own_network,
         (instance,) = cluster.root.Registry.Discover(service="web").instances
         assert instance.ttl_s == (0 if day == "known proxy" else 30)
         assert ("a proxy hides the host" in agent.log()) == (day == "known proxy")
+
+
+def test_the_node_does_not_depend_on_the_member_that_answers(own_network, cli, server):
+    first = f"{SUBNET}.210"
+    subprocess.run(["ip", "address", "replace", f"{first}/32", "dev", "lo"], check=True)
+    # Nothing listens at the first endpoint, and the route to each endpoint has its own source.
+    with cluster_at_newest_level(server) as cluster, ConsulAgent(cli, [f"{first}:2379", *cluster.endpoints]) as agent:
+        assert agent.api.get("agent/self")["Config"]["NodeName"] == first
 
 
 def test_any_login_renews_and_a_refused_heartbeat_binds_nothing(cli, server, tmp_path):
