@@ -198,7 +198,7 @@ class Bridge {
       // Only a new list can then cause a write.
       is_at_rest = writes.empty() && rules.trusts_source &&
                    FindAnchor(to, name_, &target == &cairn_) != nullptr && memory.recent.empty() &&
-                   memory.refused.empty() && memory.missing_since.empty();
+                   memory.refused.empty() && memory.missing.empty();
       if (has_more) writes.resize(kWritesInOnePass);
       const absl::Status reached = Send(target.registry, std::move(writes), &memory);
       NoteWriteProblem(target, reached, memory);

@@ -94,21 +94,23 @@ class Planner {
     }));
     const bool is_mass_loss = rules_.source_can_list_a_part && lost >= kSmallestMassLoss &&
                               lost * 100 > copy_count * kMassLossPercent;
-    std::map<std::string, absl::Time> missing_since;
+    std::map<std::string, Memory::Missing> all_missing;
     for (const auto& [id, copy] : copies_) {
-      const auto known = memory_.missing_since.find(copy->id);
-      const absl::Time since = known == memory_.missing_since.end() ? now_ : known->second;
-      if (rules_.trusts_source || rules_.source_has_anchor) missing_since.emplace(id, since);
+      const auto known = memory_.missing.find(copy->id);
+      Memory::Missing missing = known == memory_.missing.end() ? Memory::Missing{now_} : known->second;
+      missing.is_of_mass_loss = missing.is_of_mass_loss || is_mass_loss;
+      if (rules_.trusts_source || rules_.source_has_anchor) all_missing.emplace(id, missing);
       const bool is_doubtful =
-          copy->is_healthy() && (is_mass_loss || !served_.contains(absl::AsciiStrToLower(copy->service)));
+          copy->is_healthy() &&
+          (missing.is_of_mass_loss || !served_.contains(absl::AsciiStrToLower(copy->service)));
       const bool is_gone = rules_.trusts_source || memory_.seen.contains(copy->id);
       // The copy's own wait goes on, however often the source is doubted anew.
       const bool has_waited =
-          (rules_.trusts_source || rules_.source_has_anchor) && now_ - since >= rules_.settle;
+          (rules_.trusts_source || rules_.source_has_anchor) && now_ - missing.since >= rules_.settle;
       if (present_.contains(ProgramOf(*copy)) || (is_gone && !is_doubtful) || has_waited)
         Add({Write::Kind::kRemove, *copy});
     }
-    memory_.missing_since = std::move(missing_since);
+    memory_.missing = std::move(all_missing);
   }
 
   // Returns false while the write waits after a refusal.

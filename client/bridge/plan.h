@@ -51,9 +51,13 @@ struct Memory {
     absl::Time retry_at;
     absl::Duration pause;
   };
+  struct Missing {
+    absl::Time since;
+    bool is_of_mass_loss = false;  // It stays so when the others of that loss are resolved.
+  };
   std::map<std::string, Done> recent;  // The target's list may not show these yet.
   std::map<std::string, Refusal> refused;
-  std::map<std::string, absl::Time> missing_since;
+  std::map<std::string, Missing> missing;
   // The originals that were listed beside the anchor. Clear it when the source may have lost instances.
   std::set<std::string> seen;
 };

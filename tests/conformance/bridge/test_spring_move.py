@@ -33,7 +33,8 @@ class Fleet:
         if self.move.protocol == "eureka":
             # Only the clients' own cache is short, so that the test need not wait for it.
             fetch = "--eureka.client.registry-fetch-interval-seconds=1"
-            return ["--spring.cloud.consul.enabled=false", f"--eureka.client.service-url.defaultZone={side.urls}", fetch]
+            zone = f"--eureka.client.service-url.defaultZone={side.urls}"
+            return ["--spring.cloud.consul.enabled=false", zone, fetch]
         # The last member plays the host's agent, and stays up.
         settings = {
             "host": "127.0.0.1",

@@ -78,7 +78,8 @@ def test_nobody_is_asked_about_a_namespace_without_clients(folder):
     folder.apply()
     folder.declare(configs={folder.shop: {"absent": True}})
     done = at_a_terminal(folder.cairn, "apply", folder.path, answer="no")
-    assert done.returncode == 0 and "in use" not in done.stdout and "delet" not in done.stderr.replace(str(folder.path), "")
+    assert done.returncode == 0 and "in use" not in done.stdout
+    assert "delet" not in done.stderr.replace(str(folder.path), "")
 
 
 def test_the_command_names_clients_and_children(folder, in_use):

@@ -288,7 +288,8 @@ def test_only_one_undo_is_free(tenant, options):
     assert "as an undo" in tenant.cairn["ann"]("config", "rollback", tenant.shop, 2, *options)
     tenant.api["ann"].Publish(**tenant.draft("ann", pool=5))  # An equal release hides no undo.
     for to in (3, 1):
-        assert "The last change was an undo" in tenant.cairn["ann"]("config", "rollback", tenant.shop, to, *options, code=1)
+        refusal = tenant.cairn["ann"]("config", "rollback", tenant.shop, to, *options, code=1)
+        assert "The last change was an undo" in refusal
 
 
 @pytest.mark.parametrize("parent_changes", [False, True])

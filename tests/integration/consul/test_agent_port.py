@@ -71,7 +71,11 @@ def test_200_blocking_queries_and_a_slow_reader_leave_the_heartbeat_alone(cli, c
         agent.api.put("kv/watched", "1")
         target = f"/v1/kv/watched?index={agent.api.ask('GET', 'kv/watched').index}"
         stack.callback(send_http(agent.endpoint, "GET", "/v1/kv/tree?recurse").close)
-        waiting = [stack.enter_context(contextlib.closing(send_http(agent.endpoint, "GET", target))) for _ in range(199)]
+
+        def begin_query():
+            return stack.enter_context(contextlib.closing(send_http(agent.endpoint, "GET", target)))
+
+        waiting = [begin_query() for _ in range(199)]
         wait_until(lambda: held_reads(cluster.members[0]) == 199, WAIT_SECONDS, "the queries")
         assert agent.api.ask("GET", "status/leader").status == 429
         age = wait_until(lambda: (now := agent.report()["heartbeat_age_ms"]) > 1000 and now, WAIT_SECONDS, "a second")
@@ -82,7 +86,7 @@ def test_200_blocking_queries_and_a_slow_reader_leave_the_heartbeat_alone(cli, c
         wait_until(lambda: agent.api.put("kv/watched", "2"), WAIT_SECONDS, "a free place")
         assert {one.getresponse().read() for one in waiting} == {agent.api.ask("GET", "kv/watched").text.encode()}
         # Idle connections give way.
-        others = [stack.enter_context(contextlib.closing(send_http(agent.endpoint, "GET", target))) for _ in range(9)]
+        others = [begin_query() for _ in range(9)]
         assert {one.getresponse().status for one in others} == {200}
 
 

@@ -53,7 +53,8 @@ def test_a_dead_host_loses_its_lock_and_service_and_a_short_fault_loses_nothing(
 
         def healthy():
             found = native.Discover(service="web", selector={"only_healthy": True}).instances
-            assert {one.address for one in found} == {e["Node"]["Node"] for e in rival.get("health/service/web?passing")}
+            entries = rival.get("health/service/web?passing")
+            assert {one.address for one in found} == {entry["Node"]["Node"] for entry in entries}
             return {one.address for one in found}
 
         wait_until(lambda: dead.address not in healthy(), WAIT_SECONDS, "the service to leave", every=0.2)

@@ -1,4 +1,4 @@
-"""The commands of the guides on rights, quotas, limits and protections run as they stand, as root of a secured cluster."""
+"""The commands of the guides on rights, quotas, limits and protections, as root of a secured cluster."""
 
 import os
 import pathlib

@@ -81,6 +81,8 @@ TEST_F(BridgePlanTest, ALossOfManyWaitsOnlyIfTheSourceCanListAPart) {
   EXPECT_EQ(Plan({a_}, copies).size(), 3u);
   rules_.source_can_list_a_part = true;
   EXPECT_THAT(Plan({a_}, copies), IsEmpty());
+  EXPECT_THAT(Plan({a_, b_}, copies), IsEmpty());  // The rest of that loss still waits.
+  memory_ = {};
   EXPECT_EQ(Plan({a_, b_}, copies).size(), 2u);
 }
 
