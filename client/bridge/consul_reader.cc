@@ -125,7 +125,9 @@ class Watch {
   }
 
  private:
-  using Check = std::tuple<std::string, std::string, std::string, std::string>;  // service, node, id, status
+  // The service, node, id and version. A status alone could change and change back between two answers, while
+  // a round reads the state in between.
+  using Check = std::tuple<std::string, std::string, std::string, std::string>;
 
   void Repeat(const std::string& path, const std::function<void(const std::string& body)>& take) {
     std::string index = "0";
@@ -153,14 +155,14 @@ class Watch {
     ParseTaking(body, [&checks](int depth, const Fields& check) {
       if (depth == 1)
         checks.emplace_back(absl::AsciiStrToLower(TextIn(check, "ServiceName")), TextIn(check, "Node"),
-                            TextIn(check, "CheckID"), TextIn(check, "Status"));
+                            TextIn(check, "CheckID"), TextIn(check, "Status") + TextIn(check, "ModifyIndex"));
       return depth == 1;
     });
     std::ranges::sort(checks);
     std::ranges::set_symmetric_difference(checks, checks_, std::back_inserter(differing));
     checks_ = std::move(checks);
     Tell([&differing](News& news) {
-      for (const auto& [service, node, id, status] : differing) {
+      for (const auto& [service, node, id, version] : differing) {
         if (service.empty()) {
           news.nodes.insert(node);
         } else {
