@@ -1,7 +1,7 @@
 # The HTTP client of members, the agent and the command line.
 # It stays outside the unit, so that the other users of common/ need no libssl.
 unset(cairn_unit)
-cairn_library(cairn_http_client WARM
+cairn_library(cairn_http_client
   SOURCES answer_head.cc ask_once.cc client_connection.cc client_tls.cc login_files.cc request_thread.cc
   SEPARATE asio_ssl.cc
   LINK cairn_names cairn_net cairn_x509 OpenSSL::SSL)
