@@ -86,7 +86,9 @@ Instance ConsulInstanceOf(const Fields& entry, bool is_from_cairn) {
       {"Passing", std::clamp<int64_t>(NumberIn(weights, "Passing"), 1, kHighestWeight)},
       {"Warning", std::clamp<int64_t>(NumberIn(weights, "Warning"), 0, kHighestWeight)}};
   for (const Fields& tag : FieldIn(service, "Tags")) {
-    if (tag != "") details["Service"]["Tags"].push_back(tag);  // cairn refuses an empty tag.
+    // cairn refuses an empty tag.
+    if (tag.is_string() && !tag.get_ref<const std::string&>().empty())
+      details["Service"]["Tags"].push_back(tag);
   }
   if (const Fields& tagged = FieldIn(service, "TaggedAddresses"); !tagged.empty())
     details["Service"]["TaggedAddresses"] = tagged;

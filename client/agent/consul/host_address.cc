@@ -21,7 +21,7 @@ std::optional<boost::asio::ip::address> AddressTowards(boost::asio::io_context& 
     for (const udp::endpoint& endpoint : ordered) {
       udp::socket socket(io);
       if (socket.connect(endpoint, error)) continue;
-      const boost::asio::ip::address source = socket.local_endpoint(error).address();
+      boost::asio::ip::address source = socket.local_endpoint(error).address();
       if (!error && !source.is_loopback()) return source;
     }
   }

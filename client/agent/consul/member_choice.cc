@@ -137,7 +137,8 @@ void MemberChoice::MoveTo(size_t member, bool was_silent) {
 }
 
 void MemberChoice::SetReachable(absl::Status status) {
-  if (std::exchange(reachable_, std::move(status)).ok() == reachable_.ok()) return;
+  const bool was_ok = std::exchange(reachable_, std::move(status)).ok();
+  if (was_ok == reachable_.ok()) return;
   if (reachable_.ok()) {
     log_.Info("a member answers Consul's requests again", {{"member", member()}});
   } else {

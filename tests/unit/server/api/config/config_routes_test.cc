@@ -83,6 +83,10 @@ TEST_F(ConfigRoutesTest, EveryCallHasAPostWithItsMessage) {
       {"pause-rollout", "PauseRolloutRequest"},
       {"abort-rollout", "AbortRolloutRequest"},
       {"report", "ReportConfigRequest"},
+      {"protect", "ProtectRequest"},
+      {"unprotect", "UnprotectRequest"},
+      {"protections", "ListProtectionsRequest"},
+      {"waiting-drafts", "ListWaitingDraftsRequest"},
   };
   for (const auto& [name, message] : calls) {
     config_.asked.clear();
