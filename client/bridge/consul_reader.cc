@@ -31,6 +31,13 @@ absl::Status NotConsul(const std::string& path) {
   return absl::InvalidArgumentError(absl::StrCat("the answer to GET ", path, " is not that of Consul's API"));
 }
 
+// False for names such as "a//b" and "..", which Consul takes but cannot look up.
+bool CanBeLookedUp(const std::string& service) {
+  const std::vector<std::string> parts = absl::StrSplit(service, '/');
+  return std::ranges::none_of(
+      parts, [](const std::string& part) { return part.empty() || part == "." || part == ".."; });
+}
+
 // Consul sends this header from version 1.11 on.
 bool IsFilteredByRights(const Answer& answer) {
   const auto filtered = answer.headers.find("x-consul-results-filtered-by-acls");
@@ -195,12 +202,6 @@ class Watch {
 };
 
 }  // namespace
-
-bool CanBeLookedUp(const std::string& service) {
-  const std::vector<std::string> parts = absl::StrSplit(service, '/');
-  return std::ranges::none_of(
-      parts, [](const std::string& part) { return part.empty() || part == "." || part == ".."; });
-}
 
 absl::StatusOr<std::set<std::string>> ConsulReader::ReadCatalog() {
   const std::string path = "/v1/catalog/services";

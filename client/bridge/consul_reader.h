@@ -20,9 +20,6 @@ namespace cairn::client::bridge {
 // The id of a copy's one check begins with this.
 inline constexpr char kCopyCheck[] = "cairn-bridge:";
 
-// False for names such as "a//b" and "..", which Consul takes but cannot look up.
-bool CanBeLookedUp(const std::string& service);
-
 class ConsulReader {
  public:
   // `servers` is borrowed. ConsulRegistry explains the others.

@@ -32,8 +32,6 @@ class Consul final : public Registry {
 
   absl::Status Register(const Instance& marked) override {
     const std::string node = NodeOf(marked);
-    if (!CanBeLookedUp(marked.service))
-      return absl::InvalidArgumentError("no client of Consul could look up that name");
     if (IsTaken(node))
       return absl::FailedPreconditionError(
           absl::StrCat("a program has registered on the node ", QuotedInMessage(node)));

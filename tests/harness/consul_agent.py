@@ -115,5 +115,3 @@ def consul_agent_command(program, folder, address, **settings):
     settings |= {"bind_addr": address, "node_name": address, "data_dir": str(folder / address)}
     (file := folder / f"{address}.json").write_text(json.dumps(settings | {"disable_update_check": True}))
     return [str(program), "agent", f"-config-file={file}"]
-
-

@@ -135,10 +135,13 @@ def test_odd_instances_and_a_maintenance_of_the_bridges_host(move):
     # Only the real Consul takes an empty tag.
     service = {"Service": "db", "Tags": ["", "blue"] if os.environ.get("CAIRN_REAL_REGISTRY") else ["blue"]}
     move.old.api().put("catalog/register", {"Node": "db1", "Address": "10.0.0.1", "Service": service})
-    move.new.put("a//b", "10.0.1.1")
-    bridge = move.start_bridge()
+    for name in ("a//b", "web"):
+        move.new.put(name, "10.0.1.1")
+    move.start_bridge()
     move.new.await_list("db", "copy of 10.0.0.1")
-    bridge.await_log("refuses the copy of a//b")
+    move.old.await_list("web", "copy of 10.0.1.1")
+    # The bridge could not read such a copy back, and would write it for ever.
+    assert "a//b" not in move.old.services()
     move.new.api().put("agent/maintenance?enable=true")
     assert move.status()["bridges"] == 1 and not [text for text in move.findings() if "has stopped" in text]
     assert "no move has the name typo" in move.run("finish", "--name", "typo", "--force", code=1)
