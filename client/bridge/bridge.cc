@@ -144,7 +144,7 @@ class Bridge {
     const bool has_lost_anchor = since != former && former != absl::InfinitePast();
     if (has_lost_anchor)
       Log(absl::StrCat("the service cairn-bridge has vanished from ", name,
-                       ", so that list may be incomplete. Copies from there stay for now"));
+                       ", so that list may be incomplete. The copies of its instances stay"));
     if (has_lost_anchor || was_interrupted) ++side.doubts;
     if (anchor == nullptr) {
       side.trusted_from = absl::InfiniteFuture();

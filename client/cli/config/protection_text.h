@@ -1,4 +1,4 @@
-// Words protections for people and for JSON.
+// Turns protections into text for people, and into JSON.
 //
 // Thread safety: pure functions.
 #ifndef CAIRN_CLIENT_CLI_CONFIG_PROTECTION_TEXT_H_

@@ -1,7 +1,6 @@
 """Protected namespaces, with real members, logins and the command line. docs/protection.md has the rules."""
 
 import shlex
-import time
 
 import pytest
 from harness import wait_until
@@ -338,7 +337,7 @@ def test_a_pipelines_repair_does_not_use_up_the_undo(tenant):
     with_two_releases(tenant)
     plan = {"bake_s": 1, "repair": True}
     tenant.api["deploy"].Publish(namespace=tenant.shop, edit=edit_of(pool=4), rollout=plan)
-    time.sleep(1.1)  # allowed-sleep: a promotion before the bake has passed would count as the undo
+    tenant.protect(min_bake_s=0)  # A promotion before the end of a demanded bake would count as the undo.
     complete = lambda: outcome(tenant.api["bob"].PromoteRollout, namespace=tenant.shop, complete=True)  # noqa: E731
     wait_until(lambda: tenant.values()["pool"] == "4" or complete() == OK, SECONDS, "the repair")
     assert "as an undo" in tenant.cairn["ann"]("config", "rollback", tenant.shop, 2)
