@@ -256,10 +256,25 @@ def digest_of(credentials):
     return f"{credentials.partition(':')[0]}:{base64.b64encode(hashlib.sha1(credentials.encode()).digest()).decode()}"
 
 
+def _connect_from(source, host, port):
+    """Lets connect() choose the port. bind() gets very slow while other tests hold thousands of the address's ports."""
+    ip_bind_address_no_port = 24
+    link = socket.socket()
+    try:
+        link.settimeout(PATIENCE)
+        link.setsockopt(socket.IPPROTO_IP, ip_bind_address_no_port, 1)
+        link.bind((source, 0))
+        link.connect((host, port))
+    except OSError:
+        link.close()
+        raise
+    return link
+
+
 def dial(endpoint, tls=None, source=""):
     """Returns a socket. `tls` is an ssl.SSLContext, and `source` is the client's own address."""
     host, _, port = endpoint.rpartition(":")
-    link = socket.create_connection((host, int(port)), timeout=PATIENCE, source_address=(source, 0) if source else None)
+    link = _connect_from(source, host, int(port)) if source else socket.create_connection((host, int(port)), PATIENCE)
     link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return tls.wrap_socket(link, server_hostname=host) if tls else link
 

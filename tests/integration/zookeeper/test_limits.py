@@ -24,10 +24,11 @@ def many_files():
 
 
 def test_an_address_with_10000_connections_leaves_room_for_others(server, stack, many_files):
-    cluster = stack.enter_context(zk.ZooKeeperCluster(server))
+    # These sessions send no pings, and none may expire before the last one is open.
+    cluster = stack.enter_context(zk.ZooKeeperCluster(server, flags=["--zookeeper-max-session-timeout=10m"]))
     cluster.session().close()
     endpoint = cluster.members[0].zookeeper
-    hello = zk.buffer(bytes(12) + zk.int32(40000) + bytes(8) + zk.buffer(bytes(16)))
+    hello = zk.buffer(bytes(12) + zk.int32(600_000) + bytes(8) + zk.buffer(bytes(16)))
     for _ in range(100):
         links = [stack.enter_context(zk.dial(endpoint, source="127.0.0.2")) for _ in range(100)]
         for link in links:
