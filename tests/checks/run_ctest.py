@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -B
-"""Runs ctest for ./test, and prints the longest steps and the skipped cases before ctest's summary.
+"""Runs ctest for ./test, and prints the longest steps and the skipped and failed cases before ctest's summary.
 
 usage: run_ctest.py STEPS_FILE CTEST_COMMAND...
 
@@ -19,6 +19,7 @@ from longest_steps import print_longest
 
 RESULT = re.compile(rb" *\d+/\d+ +Test +#\d+: ")
 SUMMARY = re.compile(rb"\d+% tests passed, \d+ tests failed out of \d+$")
+FAILED_CASE = re.compile(rb"(FAILED|ERROR) \S+\.py::|\[  FAILED  \] \S+\..* ms\)$")  # of pytest and GoogleTest
 
 
 def write(lines: list[bytes]) -> None:
@@ -27,12 +28,15 @@ def write(lines: list[bytes]) -> None:
 
 
 def relay(output: Iterable[bytes]) -> list[bytes]:
-    """Prints ctest's output as it arrives, except for the summary. Returns the summary."""
+    """Prints ctest's output as it arrives, except for the summary. Returns the failed cases and the summary."""
     held: list[bytes] = []
+    failed: list[bytes] = []
     for line in output:
         # ctest colours the summary if CLICOLOR_FORCE is set.
         plain = re.sub(rb"\x1b\[[0-9;]*m", b"", line)
         summary = SUMMARY.match(plain)
+        if FAILED_CASE.match(plain):
+            failed.append(b"  " + line)
         if summary or RESULT.match(plain):
             # Any held lines came from a failed test that ran ctest itself.
             write(held)
@@ -41,7 +45,7 @@ def relay(output: Iterable[bytes]) -> list[bytes]:
             held.append(line)
         else:
             write([line])
-    return held
+    return [b"Failed cases:\n", *failed[-10:], b"\n", *held] if failed and held else held
 
 
 def print_skips(heading: str, skipped: list[skips.Skip]) -> None:
