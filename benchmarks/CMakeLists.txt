@@ -18,7 +18,8 @@ if(CAIRN_TESTS)
   set_tests_properties(registry_load_smoke config_load_smoke rollout_smoke apply_smoke spring_smoke PROPERTIES TIMEOUT 120
     RESOURCE_LOCK load LABELS "benchmarks" ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
   add_test(NAME fleet_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fleet --smoke)
-  set_tests_properties(fleet_smoke PROPERTIES TIMEOUT 300 LABELS "benchmarks")
+  add_test(NAME fleet_checks_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fleet --smoke --checks)
+  set_tests_properties(fleet_smoke fleet_checks_smoke PROPERTIES TIMEOUT 300 LABELS "benchmarks")
   add_test(NAME xds_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/xds --smoke)
   set_tests_properties(xds_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")

@@ -40,5 +40,5 @@ target_link_libraries(cairn_static_start PRIVATE cairn_flags OpenSSL::Crypto)
 
 # Everything that uses Boost links this library. The client library does not.
 cairn_library(cairn_net
-  SOURCES asio.cc browser_rules.cc cidr.cc member_set.cc name_lookups.cc timer_queue.cc url.cc
+  SOURCES asio.cc browser_rules.cc cidr.cc descriptors.cc member_set.cc name_lookups.cc timer_queue.cc url.cc
   LINK cairn_common Boost::headers Threads::Threads)

@@ -8,6 +8,7 @@
 #include "server/guard_instances.h"
 #include "server/protocols.h"
 #include "server/services/config/config_metrics.h"
+#include "server/services/health/check_findings.h"
 #include "server/services/registry/registry_metrics.h"
 
 namespace cairn::server {
@@ -101,18 +102,6 @@ ClientSecrets ClientSecretsOf(const SecretKeys& keys) {
               [&keys, place, item_of](const internal::IssuerRecord& issuer) {
                 return keys.Decrypt(place(issuer), item_of(issuer));
               }};
-}
-
-v1::Finding JudgeBlindMember(const std::string& name, raft::NodeId id, size_t checks) {
-  v1::Finding finding;
-  finding.set_severity(v1::Finding::WARNING);
-  finding.set_check("reach");
-  finding.set_member_id(id.value());
-  finding.set_text(absl::StrCat(name, " cannot reach instances that other members reach, so those run ",
-                                checks, " of its checks"));
-  finding.set_next_step(
-      "compare its routes, firewall rules and name servers with those of the other members");
-  return finding;
 }
 
 void AddIdConflicts(const IdConflicts& conflicts, const Visible& visible, absl::Duration now,
@@ -215,8 +204,7 @@ void Frontend::Close(absl::Duration grace, absl::AnyInvocable<void()> done) {
 void Frontend::AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done) {
   for (const std::string& url : strays_()) *out->add_findings() = JudgeStray(url);
   if (const std::optional<v1::Finding> files = judge_files_()) *out->add_findings() = *files;
-  if (const size_t checks = health_checks_.stats().handed_over; checks > 0)
-    *out->add_findings() = JudgeBlindMember(context_.options.name, context_.kernel.self(), checks);
+  AddCheckFindings(context_.options.name, context_.kernel.self(), health_checks_.stats(), out);
   AddIdConflicts(registry_.conflicts(), context_.kernel.VisibleTo(caller, internal::SERVICE_READ).Untracked(),
                  context_.kernel.loop().Now(), out);
   const auto left = std::make_shared<size_t>(apis_.size() + 1);

@@ -17,8 +17,14 @@ WORK = {
     "events": "changes delivered to watches, each to each",
     "releases": "releases of configurations that change one item",
     "deliveries": "releases delivered to clients, each to each",
+    "check_runs": "runs of HTTP checks without TLS",
 }
-HOLDINGS = {"instances": "instances registered", "watches": "watches open", "config_watches": "clients that watch a configuration"}
+HOLDINGS = {
+    "instances": "instances registered",
+    "watches": "watches open",
+    "config_watches": "clients that watch a configuration",
+    "checks": "instances that have a check instead of a TTL",
+}
 
 
 def solve(matrix, right):

@@ -13,10 +13,9 @@ POLL_SECONDS = 0.5
 
 
 class Generator:
-    def __init__(self, cluster: Cluster, instances: int, watchers: int, ttl: int, is_impatient: bool = False) -> None:
+    def __init__(self, cluster: Cluster, instances: int, watchers: int, ttl: int, *flags: str) -> None:
         command = cluster.client().command(f"fleet-{cluster.system}", keys=instances, watchers=watchers, ttl=ttl)
-        command += ["--impatient"] if is_impatient else []
-        self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self._process = subprocess.Popen([*command, *flags], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self._began = time.monotonic()
         self.timeline: list[tuple[float, int, int]] = []  # seconds, live instances, listed instances
         self.on_poll: Callable[[], None] = lambda: None

@@ -6,9 +6,11 @@ import pathlib
 import signal
 import sys
 import time
+from collections.abc import Sequence
 from typing import Any
 
 from comparison.cluster import STOP_SECONDS, Cluster
+from comparison.health_pages import HealthPages
 
 from .generator import Generator, Report
 
@@ -35,20 +37,22 @@ def is_settled(report: Report) -> bool:
 
 
 class Run:
-    def __init__(self, cluster: Cluster, generator: Generator, plan: Plan) -> None:
-        self._cluster, self._generator, self._plan = cluster, generator, plan
+    def __init__(self, cluster: Cluster, generator: Generator, plan: Plan, zones: Sequence[HealthPages] = ()) -> None:
+        """With `zones`, the members check the instances."""
+        self._cluster, self._generator, self._plan, self._zones = cluster, generator, plan, zones
         self._peak_mib = 0.0
         self.results: Results = {"phases": {}, "events": [], "timeline": generator.timeline}
 
     def all_phases(self, outage: bool = False) -> None:
         """Stops after a phase from which the lists do not recover."""
         bad_days = (self.failures, self.outage) if outage else (self.failures,)
-        for phase in (self.start, self.steady, self.deployment, self.release, *bad_days, self.deaths):
+        middle = (self.takeover,) if self._zones else (self.deployment, self.release, *bad_days)
+        for phase in (self.start, self.steady, *middle, self.deaths):
             print(f"{self._cluster.system}, {self._plan.instances:,} instances: {phase.__name__}", file=sys.stderr)
             self._generator.tell("reset")
             figures = phase()
-            # A start that has failed has waited already.
-            patience = 0 if phase == self.start else self._plan.patience
+            has_waited = phase == self.start or "more_files" in figures
+            patience = 0 if has_waited else self._plan.patience
             report = self._generator.wait(patience, is_settled)
             memory = {"memory_mib": max(self._cluster.resident_bytes()) / MIB, "peak_mib": self._note_peak()}
             self.results["phases"][phase.__name__] = report | memory | figures
@@ -134,10 +138,34 @@ class Run:
         self._generator.wait(self._plan.ttl)  # An expiry that the outage has caused can still come.
         return {"seconds": seconds}
 
+    def takeover(self) -> Report:
+        """The other members take over the leader's checks, and give them back."""
+        self._note("leader killed")
+        leader = self._leader()
+        self._note_peak()
+        self._cluster.kill(leader)
+        self._generator.wait(self._plan.ttl / 2)
+        self._start(leader)
+        self._generator.wait(self._plan.ttl / 3)
+        return {}
+
     def deaths(self) -> Report:
         self._note("a third of the hosts dies")
         self._generator.tell("die 3")
-        return {}
+        if not self._zones:
+            return {}
+        self._zones[1].fall_silent()  # The generator has ended the hosts 1, 4, 7 and so on.
+        files = [max(self._open_files())]
+
+        def has_ended(report: Report) -> bool:
+            files.append(max(self._open_files()))
+            return is_settled(report)
+
+        self._generator.wait(self._plan.patience, has_ended)
+        return {"more_files": max(files) - files[0]}
+
+    def _open_files(self) -> list[int]:
+        return [len(os.listdir(f"/proc/{pid}/fd")) for pid in self._cluster.pids]
 
     def _note(self, event: str) -> None:
         self.results["events"].append((self._generator.now(), event))
@@ -156,7 +184,7 @@ class Run:
     def _busiest_follower(self) -> int:
         leader = self._leader()
         followers = [member for member in range(len(self._cluster.pids)) if member != leader]
-        return max(followers, key=lambda member: len(os.listdir(f"/proc/{self._cluster.pid(member)}/fd")))
+        return max(followers, key=self._open_files().__getitem__)
 
     def _stop(self, member: int) -> None:
         process: Any = self._cluster.processes[member]

@@ -109,6 +109,10 @@ int main(int argc, char** argv) {
   app.add_option("--ttl", options.ttl_s, "fleet: of the instances, in seconds")->check(CLI::Range(2, 86'400));
   app.add_flag("--impatient", options.is_impatient,
                "fleet: a host closes its connection after every failure");
+  app.add_option(
+         "--page-ports", options.page_ports,
+         "fleet: each zone's port for HTTP checks, which replace the heartbeats and fail within --ttl")
+      ->delimiter(',');
   app.add_option("--seed", options.seed, "Of the random keys");
   app.add_option("--kill-pid", options.kill_pid,
                  "failover, reconnect, zookeeper-failover: the process to kill");

@@ -32,8 +32,9 @@ struct Options {
   size_t key_bytes = 16;
   size_t value_bytes = 256;
   uint64_t seed = 1;
-  uint32_t ttl_s = 30;        // fleet: of the instances
-  bool is_impatient = false;  // fleet: a host closes its connection after every failure
+  uint32_t ttl_s = 30;               // fleet: of the instances
+  bool is_impatient = false;         // fleet: a host closes its connection after every failure
+  std::vector<uint16_t> page_ports;  // fleet: of each zone, if members check the instances
 
   pid_t kill_pid = 0;  // failover, reconnect: the member to kill
   std::string timeline;

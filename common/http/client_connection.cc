@@ -145,8 +145,11 @@ awaitable<bool> ClientConnection::Connect(std::vector<Endpoint> endpoints, const
   while (winner == nullptr && failed < endpoints.size() && !is_late_) {
     if (const size_t next = sockets.size(); next < endpoints.size()) {
       asio::ip::tcp::socket& socket = sockets.emplace_back(socket_.get_executor());
-      if (route.source.has_value() && !socket.open(endpoints[next].protocol(), ignored))
-        ignored = socket.bind({*route.source, 0}, ignored);
+      if (!socket.open(endpoints[next].protocol(), ignored)) {
+        if (hooks_.on_socket) hooks_.on_socket(socket.native_handle());
+        if (is_late_) break;
+        if (route.source.has_value()) ignored = socket.bind({*route.source, 0}, ignored);
+      }
       socket.async_connect(endpoints[next], racing.Guard([&, next](const error_code& error) {
         if (error) ++failed;
         if (!error && winner == nullptr) winner = &sockets[next];
@@ -179,6 +182,7 @@ awaitable<bool> ClientConnection::OpenTunnel(const Route& route, const server::C
 }
 
 awaitable<bool> ClientConnection::StartTls(const Route& route) {
+  if (hooks_.on_tls) hooks_.on_tls();
   tls_ = std::make_unique<asio::ssl::stream<asio::ip::tcp::socket&>>(socket_, *route.tls);
   SSL* const native = tls_->native_handle();
   const server::Url named{route.tls_name.empty() ? route.url.host : route.tls_name};

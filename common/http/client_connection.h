@@ -69,9 +69,17 @@ class ClientConnection {
     bool is_at_proxy = false;
   };
 
+  // For an owner that counts what its connections cost. Each hook may be null, and may call Cancel().
+  struct Hooks {
+    std::function<void(int descriptor)> on_socket;  // before it connects
+    std::function<void()> on_tls;                   // before the handshake
+  };
+
   // `time_limit` covers all calls together. `names` is borrowed.
   ClientConnection(const boost::asio::any_io_executor& executor, server::NameLookups& names,
                    absl::Duration time_limit);
+
+  void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
 
   // Call it again after a redirect. `route` must outlive the call.
   Async<bool> Open(const Route& route);
@@ -106,6 +114,7 @@ class ClientConnection {
   Async<std::string> ReadHead(bool for_check);
 
   server::NameLookups& names_;
+  Hooks hooks_;
   const absl::Duration time_limit_;
   absl::Duration running_limit_;
   boost::asio::steady_timer clock_;

@@ -37,6 +37,7 @@ CASES = {
         {'cairn_loop_busy_seconds_total{state="running"}': "0+6x14 144+60x3 330+6x11"},  # a burst
         {f'cairn_loop_busy_seconds_total{{state="{state}"}}': "0+25x30" for state in ("running", "waiting")},
     ),
+    "CairnChecksBehind": values("cairn_health_checks_behind_seconds", "1x18 30 1x11", "30x30"),
     "CairnSlowNetwork": buckets("etcd_network_peer_round_trip_time_seconds"),
     "CairnSlowRequests": buckets("grpc_server_handling_seconds", 'grpc_service="etcdserverpb.KV",grpc_type="unary",'),
     "CairnFailedWrites": values("etcd_server_proposals_failed_total", "0x10 500x20", "0+600x30"),

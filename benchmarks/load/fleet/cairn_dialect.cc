@@ -51,6 +51,7 @@ class CairnHost final : public Dialect {
       instance.add_tags("blue");
       (*instance.mutable_metadata())["team"] = "payments";
       instance.set_ttl_s(world_.ttl_s);
+      if (!world_.page_ports.empty()) ReplaceTtlByCheck(id, &instance);
     }
     Call<v1::RegisterResponse>("/cairn.v1.Registry/Register", request, std::move(done),
                                [instances, on_each](const auto& response, Instances*) {
@@ -93,6 +94,21 @@ class CairnHost final : public Dialect {
   }
 
  private:
+  // Three failures and the last one's timeout take as long as the TTL. 35 s give the default times.
+  void ReplaceTtlByCheck(InstanceId id, v1::Instance* instance) const {
+    const size_t zone = host_ % world_.page_ports.size();
+    instance->clear_ttl_s();
+    instance->set_zone(absl::StrCat("zone-", zone));
+    instance->set_address(
+        absl::StrCat("127.", 2 + id.slot / 62'500, ".", id.slot / 250 % 250, ".", 1 + id.slot % 250));
+    instance->mutable_ports(0)->set_number(world_.page_ports[zone]);
+    v1::Check& check = *instance->add_checks();
+    check.set_id("http");
+    check.mutable_http()->set_path("/");
+    check.set_interval_ms(world_.ttl_s * 2000 / 7);
+    check.set_timeout_ms(world_.ttl_s * 1000 / 7);
+  }
+
   template <typename Message>
   void Name(InstanceId id, Message* message) const {
     message->set_service(ServiceName(world_.layout.ServiceOfSlot(id.slot)));

@@ -17,6 +17,7 @@ namespace cairn::load::fleet {
 struct World {
   Layout layout;
   uint32_t ttl_s = 0;
+  std::vector<uint16_t> page_ports = {};  // by zone; empty if the instances have a TTL
   Checker checker{layout};
   std::vector<uint64_t> releases = std::vector<uint64_t>(layout.hosts);  // the newest that each host has
   Clock::time_point last_release_at = {};                                // when a host last got a new one

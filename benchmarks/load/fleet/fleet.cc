@@ -68,7 +68,9 @@ class LagProbe final : Reactor::Handler {
 class Fleet final : Reactor::Handler {
  public:
   Fleet(const Options& options, const Layout& layout)
-      : world_{.layout = layout, .ttl_s = options.ttl_s}, random_(options.seed), order_(layout.slots) {
+      : world_{.layout = layout, .ttl_s = options.ttl_s, .page_ports = options.page_ports},
+        random_(options.seed),
+        order_(layout.slots) {
     for (uint32_t number = 0; number < layout.hosts; ++number)
       hosts_.emplace_back(options, reactor_, world_, random_, number);
     std::iota(order_.begin(), order_.end(), 0);

@@ -44,6 +44,7 @@ void Host::Start() {
     world_.checker.Starts(to_register_.back(), Clock::now(), /*is_timed=*/false);
   }
   Connect();
+  if (!world_.page_ports.empty()) return;
   reactor_.At(Clock::now() + milliseconds(random_() % (1000 * world_.ttl_s / 3)), [this] { Beat(); });
 }
 

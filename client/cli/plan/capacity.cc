@@ -17,6 +17,14 @@ bool IsCoefficient(const nlohmann::json& json) {
 
 }  // namespace
 
+double FilesForSilentZone(const RegistrySize& size) {
+  constexpr double kDefaultTimeoutS = 5;
+  // Each failure is checked by its own member and by a second one, and siblings are asked too.
+  constexpr double kRunsOfFailure = 3;
+  const double silent = size.checked / size.members / 3;
+  return silent * kRunsOfFailure * std::min(kDefaultTimeoutS / size.check_interval_s, 1.0);
+}
+
 double CapacityModel::Resource::Of(const Amounts& amounts, double members) const {
   double total = idle * members;
   for (const auto& [kind, amount] : amounts) {
@@ -43,27 +51,30 @@ absl::Status CapacityModel::Read(const nlohmann::json& json, const char* name,
 }
 
 absl::StatusOr<CapacityModel> CapacityModel::Parse(const std::string& text) {
-  const std::vector<std::string> work = {"changes", "heartbeat_calls", "heartbeats", "polls",
-                                         "polled",  "events",          "releases",   "deliveries"};
+  const std::vector<std::string> work = {"changes", "heartbeat_calls", "heartbeats", "polls",     "polled",
+                                         "events",  "releases",        "deliveries", "check_runs"};
   const nlohmann::json json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
   CapacityModel model;
   absl::Status status = Read(json, "cpu_us", work, &model.cpu_us_);
   status.Update(Read(json, "network_bytes", work, &model.network_bytes_));
-  status.Update(Read(json, "memory_bytes", {"instances", "watches", "config_watches"}, &model.memory_bytes_));
+  status.Update(
+      Read(json, "memory_bytes", {"instances", "watches", "config_watches", "checks"}, &model.memory_bytes_));
   if (!status.ok()) return status;
   return model;
 }
 
 CapacityNeed CapacityModel::Needs(const RegistrySize& size, Following following) const {
-  const double heartbeats = size.instances * kHeartbeatsPerTtl / size.ttl_s;
+  const double heartbeats = (size.instances - size.checked) * kHeartbeatsPerTtl / size.ttl_s;
   const double followed = size.clients * size.services_per_client;
   Amounts work = {
       {"changes", size.changes_per_s},
       {"heartbeats", heartbeats},
       {"heartbeat_calls", heartbeats / size.heartbeats_per_call},
       {"releases", size.releases_per_s},
+      {"check_runs", size.checked / size.check_interval_s},
       {"deliveries", size.releases_per_s * std::min(size.clients_per_config, size.config_clients)}};
-  Amounts holdings = {{"instances", size.instances}, {"config_watches", size.config_clients}};
+  Amounts holdings = {
+      {"instances", size.instances}, {"config_watches", size.config_clients}, {"checks", size.checked}};
   if (following == Following::kPolling) {
     work["polls"] = followed / size.poll_interval_s;
     work["polled"] = work["polls"] * size.instances_per_service;

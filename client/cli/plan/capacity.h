@@ -29,7 +29,12 @@ struct RegistrySize {
   double config_clients = 0;   // that watch a configuration
   double clients_per_config = 10;
   double releases_per_s = 0;  // of all configurations together
+  double checked = 0;         // of `instances`; these have an HTTP check instead of a TTL
+  double check_interval_s = 10;
 };
+
+// The further open files that one member needs while a third of the checked instances is silent.
+double FilesForSilentZone(const RegistrySize& size);
 
 // How clients know what has changed.
 enum class Following { kWatches, kPolling };

@@ -1,6 +1,8 @@
 // cairn plan
 #include "client/cli/plan/plan_command.h"
 
+#include <cmath>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -21,6 +23,7 @@ struct CapacityArguments {
   int observers = 0;
   std::string ttl = "15s";
   std::string poll = "5s";
+  std::string check_interval = "10s";
 };
 
 Json NeedToJson(const CapacityNeed& need) {
@@ -39,13 +42,19 @@ std::string Saved(double with_watches, double with_polling) {
 
 int Plan(Session& session, const CapacityArguments& arguments) {
   RegistrySize size = arguments.size;
-  size.members += arguments.observers;  // An observer stores and applies as much as a follower.
+  if (size.checked > size.instances) {
+    return session.FailUsage(
+        absl::InvalidArgumentError("--checked counts instances, so it cannot be above --services"));
+  }
   for (const auto& [text, seconds] :
-       {std::pair(&arguments.ttl, &size.ttl_s), std::pair(&arguments.poll, &size.poll_interval_s)}) {
+       {std::pair(&arguments.ttl, &size.ttl_s), std::pair(&arguments.poll, &size.poll_interval_s),
+        std::pair(&arguments.check_interval, &size.check_interval_s)}) {
     const absl::StatusOr<absl::Duration> time = ParseTimeout(*text);
     if (!time.ok()) return session.FailUsage(time.status());
     *seconds = absl::ToDoubleSeconds(*time);
   }
+  const auto files = static_cast<int64_t>(std::ceil(FilesForSilentZone(size)));
+  size.members += arguments.observers;  // An observer stores and applies as much as a follower.
   const absl::StatusOr<CapacityModel> model = CapacityModel::Parse(kMeasuredModel);
   if (!model.ok()) return session.Fail(model.status());
   const CapacityNeed watches = model->Needs(size, Following::kWatches);
@@ -55,6 +64,7 @@ int Plan(Session& session, const CapacityArguments& arguments) {
                        {"observers", arguments.observers},
                        {"watches", NeedToJson(watches)},
                        {"polling", NeedToJson(polling)},
+                       {"open_files_for_checks", files},
                        {"measured_on", kMeasuredOn},
                        {"cpu_off_by", kMeasuredCpuError}});
     return kExitOk;
@@ -79,6 +89,10 @@ int Plan(Session& session, const CapacityArguments& arguments) {
       "%%: "
       "plan for twice as much.\n",
       arguments.size.members, observers, kMeasuredOn, kMeasuredCpuError * 100);
+  if (files > 0) {
+    session.out() << "If a third of the checked instances falls silent, each member needs about " << files
+                  << " open files beside those of its clients.\n";
+  }
   return kExitOk;
 }
 
@@ -97,6 +111,7 @@ void AddPlanCommand(CLI::App& app, Action* action) {
       "20\n"
       "  cairn plan --services 2000 --clients 500 --rate 5 --members 3 --config-clients 2000 --release-rate "
       "0.1\n"
+      "  cairn plan --services 30000 --checked 30000 --clients 3000 --rate 5 --members 3\n"
       "  cairn -o json plan --services 2000 --clients 500 --rate 5 --members 3 | jq .watches.cpu_cores");
   const auto number = [&](const char* name, double* value, const char* what, double least) {
     return command->add_option(name, *value, what)->check(CLI::Range(least, 1e9));
@@ -121,6 +136,10 @@ void AddPlanCommand(CLI::App& app, Action* action) {
   number("--clients-per-config", &size.clients_per_config, "Clients that watch the same configuration", 1)
       ->capture_default_str();
   number("--release-rate", &size.releases_per_s, "Releases of configurations a second", 0)
+      ->capture_default_str();
+  number("--checked", &size.checked, "Instances that have an HTTP check instead of a TTL", 0)
+      ->capture_default_str();
+  command->add_option("--check-interval", arguments->check_interval, "How often the members run a check")
       ->capture_default_str();
   command->add_option("--ttl", arguments->ttl, "TTL of an instance; three heartbeats in each")
       ->capture_default_str();

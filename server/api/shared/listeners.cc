@@ -8,6 +8,7 @@
 #include "absl/strings/strip.h"
 #include "common/absl_view.h"
 #include "common/check.h"
+#include "common/descriptors.h"
 #include "server/settings/ceilings.h"
 #include "server/wire/rpc/reflection.h"
 
@@ -28,7 +29,7 @@ rpc::ServerOptions GrpcOptions(const Options& options, std::function<void(std::s
   rpc.max_list_entries = std::max(rpc.max_list_entries, 4 * static_cast<size_t>(options.max_txn_ops));
   if (options.max_concurrent_streams != 0) rpc.max_concurrent_streams = options.max_concurrent_streams;
   // The port must be full before the descriptors end, because then all ports turn everybody away.
-  const size_t descriptors = rpc::DescriptorsForClients();
+  const size_t descriptors = DescriptorsForClients();
   rpc.max_connections = std::min(MaxConnections(options, rpc.max_connections),
                                  descriptors - std::min<size_t>(descriptors / 4, 1024));
   rpc.on_stream_limit = [log_limit] {

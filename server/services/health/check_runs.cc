@@ -11,8 +11,8 @@ namespace cairn::server {
 namespace {
 
 constexpr absl::Duration kTimeBetweenMembers = absl::Seconds(1);
-// The asker gives up after one timeout, so a longer queue would run checks for nobody.
-constexpr size_t kMostRunsForOthers = 1000;
+// This only bounds the queue's memory. A lost zone needs a second run of each of its checks.
+constexpr size_t kMostRunsForOthers = 50'000;
 
 }  // namespace
 
@@ -75,6 +75,7 @@ bool CheckRuns::RunForOther(std::string_view question) {
   if (check == checks.end() || check->has_ttl()) return false;
   auto target = std::make_shared<ProbeTarget>(TargetOfCheck(instance->whole(), *check));
   target->is_silent = run.is_silent();
+  target->expires_in_queue = true;
   target->may_redirect = kernel_.store().level() >= storage::Level::kClientHabits;
   ++runs_for_others_;
   prober_.Probe(std::move(target), lifetime_.Guard([this, run](const ProbeResult& result) mutable {

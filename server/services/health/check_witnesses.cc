@@ -12,8 +12,8 @@ namespace {
 
 // A sample stands for a larger service.
 constexpr size_t kMostAsked = 128;
-// Usually the first few answer within this time, and the others are left alone.
-constexpr absl::Duration kFirstAnswers = absl::Milliseconds(200);
+// The time from a sibling's timeout until its result arrives.
+constexpr absl::Duration kResultArrives = absl::Milliseconds(200);
 constexpr absl::Duration kVerdictLasts = absl::Seconds(2);
 
 // Returns the check at this position if members run it, or else the first that they run.
@@ -29,11 +29,14 @@ const v1::Check* RunCheckOf(const CatalogInstance& instance, int position) {
 }  // namespace
 
 void CheckWitnesses::Search(const v1::Instance& failed, const std::string& check, raft::NodeId member,
-                            Done done) {
+                            absl::Duration silent_at, Done done) {
   const ServiceName name = ServiceNameOf(failed);
   Service& service = services_[name];
   if (service.has_newcomer) return done(absl::ZeroDuration());
   if (loop_.Now() < service.valid_until) return done(service.hold);
+  if (service.witnessed_at >= silent_at) return done(absl::ZeroDuration());
+  if (service.round != nullptr && service.round->began >= silent_at)
+    return service.round->waiting.push_back(std::move(done));
   service.later.push_back(std::move(done));
   int position = 0;
   while (position < failed.checks_size() && failed.checks(position).id() != check) ++position;
@@ -43,7 +46,8 @@ void CheckWitnesses::Search(const v1::Instance& failed, const std::string& check
 void CheckWitnesses::Begin(const ServiceName& name, raft::NodeId member, int check,
                            const std::string& failed_id) {
   Service& service = services_[name];
-  const auto round = std::make_shared<Round>(Round{name, member, check, std::exchange(service.later, {})});
+  const auto round =
+      std::make_shared<Round>(Round{name, member, check, loop_.Now(), std::exchange(service.later, {})});
   service.round = round;
   const CatalogService* known = catalog_.Find(name.name_space, name.service);
   if (known == nullptr || known->instances.size() < listing_limits::kFewestToHold) {
@@ -68,11 +72,12 @@ void CheckWitnesses::Begin(const ServiceName& name, raft::NodeId member, int che
                                     2 * TimeoutOf(*same));
   }
   if (round->needed == 0 || round->unasked.empty()) return End(*round);
-  Ask(round, round->needed + 1);
-  round->timer = loop_.After(kFirstAnswers, [this, weak = std::weak_ptr(round)] {
+  // Usually enough of these answer. Asking all at once would multiply the load when a whole zone is lost.
+  Ask(round, 2 * round->needed);
+  round->timer = loop_.After(round->timeout / 2, [this, weak = std::weak_ptr(round)] {
     const std::shared_ptr<Round> slow = weak.lock();
     Ask(slow, kMostAsked);
-    slow->timer = loop_.After(slow->timeout + kFirstAnswers, [this, weak] { End(*weak.lock()); });
+    slow->timer = loop_.After(slow->timeout + kResultArrives, [this, weak] { End(*weak.lock()); });
   });
 }
 
@@ -82,12 +87,17 @@ void CheckWitnesses::Ask(const std::shared_ptr<Round>& round, size_t count) {
     auto target =
         std::make_shared<ProbeTarget>(TargetOfCheck(sibling.whole(), *RunCheckOf(sibling, round->check)));
     target->service += "witnesses";  // They get their own turn, and do not wait behind the dead.
+    target->expires_in_queue = true;
     ++round->under_way;
     runs_.Run(round->member, KeyOfGeneration(sibling.shown), std::move(target),
               [this, weak = std::weak_ptr(round)](const ProbeResult& result) {
                 const std::shared_ptr<Round> open = weak.lock();
                 if (open == nullptr) return;
-                if (storage::IsHealthy(result.state)) ++open->passed;
+                if (storage::IsHealthy(result.state)) {
+                  ++open->passed;
+                } else {
+                  Ask(open, 1);
+                }
                 if (open->passed >= open->needed || (--open->under_way == 0 && open->unasked.empty()))
                   End(*open);
               });
@@ -104,6 +114,9 @@ void CheckWitnesses::End(Round& round) {
                               : round.passed > 0           ? longest_delay_
                                                            : round.period + absl::Seconds(2);
   service.hold = hold;
+  // A round that needs no witness shows nothing about the network.
+  if (round.passed > 0 && hold == absl::ZeroDuration()) service.witnessed_at = round.began;
+  if (hold != absl::ZeroDuration()) service.witnessed_at = listing_limits::kNever;
   service.kept_until =
       std::max(service.kept_until, loop_.Now() + round.period + round.timeout + kVerdictLasts);
   if (hold != absl::ZeroDuration()) {

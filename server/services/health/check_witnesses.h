@@ -23,8 +23,10 @@ class CheckWitnesses {
   CheckWitnesses(Loop& loop, const Catalog& catalog, CheckRuns& runs, absl::Duration longest_delay)
       : loop_(loop), catalog_(catalog), runs_(runs), longest_delay_(longest_delay) {}
 
-  // `member` runs the checks, as in CheckRuns. `done` may be called at once.
-  void Search(const v1::Instance& failed, const std::string& check, raft::NodeId member, Done done);
+  // `member` runs the checks, as in CheckRuns. Siblings count if they were asked at `silent_at` or later.
+  // `done` may be called at once.
+  void Search(const v1::Instance& failed, const std::string& check, raft::NodeId member,
+              absl::Duration silent_at, Done done);
   // True if a new instance has turned healthy during the latest failures. It outweighs every search.
   bool HasNewcomer(const ServiceName& name) const;
 
@@ -37,6 +39,7 @@ class CheckWitnesses {
     ServiceName name;
     raft::NodeId member;
     int check;  // its position, because ids may differ between siblings
+    absl::Duration began;
     std::vector<Done> waiting = {};
     std::vector<CatalogInstancePtr> unasked = {};
     size_t needed = 1;
@@ -48,8 +51,9 @@ class CheckWitnesses {
   };
   struct Service {
     std::shared_ptr<Round> round;
-    std::vector<Done> later;  // These have failed after the round began, so its witnesses are too early.
-    absl::Duration hold;      // the last verdict
+    std::vector<Done> later;  // These fell silent after the round began, so its witnesses are too early.
+    absl::Duration witnessed_at = -absl::InfiniteDuration();  // when the last successful round began
+    absl::Duration hold;                                      // the last verdict
     absl::Duration valid_until = -absl::InfiniteDuration();
     absl::Duration kept_until;
     bool has_newcomer = false;

@@ -21,6 +21,8 @@ constexpr absl::Duration kFirstRunWithin = absl::Seconds(1);
 constexpr absl::Duration kTakeOverWithin = absl::Seconds(10);
 // Of the interval, to both sides.
 constexpr double kJitter = 0.1;
+// Runs begin at multiples of this time, so that many share each wake-up of a thread.
+constexpr absl::Duration kRunsBeginEvery = absl::Milliseconds(50);
 // A program still answers for a while after it has deregistered, and may be back soon.
 constexpr absl::Duration kTakenPortIsFreeAfter = absl::Minutes(1);
 constexpr char kTakenAddressNote[] =
@@ -284,13 +286,19 @@ void HealthService::Run(const std::string& key, const std::shared_ptr<Running>& 
 void HealthService::OnResult(const std::string& key, const std::shared_ptr<Running>& running,
                              absl::Duration began, ProbeResult result) {
   running->under_way = false;
+  const absl::Duration now = kernel_.loop().Now();
+  const absl::Duration due = running->skipped_since.value_or(running->due);
+  backlog_.Add(now, {(result.ran ? began + result.waited : now) - due, result.shortage});
+  running->skipped_since = result.ran ? std::nullopt : std::optional(due);
+  if (result.unreachable()) running->silent_at = now - result.took / 2;
   if (result.ran)
     ++(result.state == cairn::v1::INSTANCE_STATE_PASSING   ? counted_.passing
        : result.state == cairn::v1::INSTANCE_STATE_WARNING ? counted_.warning
                                                            : counted_.critical);
   const absl::Duration next =
       began + running->interval * (1 - kJitter) + Chance(running->interval * (2 * kJitter));
-  Schedule(key, running, std::max(next - kernel_.loop().Now(), absl::ZeroDuration()));
+  const absl::Duration step = std::min(kRunsBeginEvery, running->interval / 50);
+  Schedule(key, running, std::max(absl::Floor(next, step) - now, absl::ZeroDuration()));
   if (result.ran) return Decide(key, running, std::move(result));
   UnreachableChecks::OnResult(result, running->doubt);
 }
@@ -459,6 +467,7 @@ HealthCheckStats HealthService::stats() const {
   stats.epoch = plan_.epoch();
   stats.members = static_cast<size_t>(plan_.member_ids_size());
   stats.instances = watched_.size();
+  stats.behind = backlog_.Longest(kernel_.loop().Now());
   for (const auto& [key, watched] : watched_) {
     stats.checks += watched.checks.size();
     for (const auto& [id, running] : watched.checks)
@@ -480,6 +489,9 @@ void HealthService::AddMetrics(MetricFamilies* out) const {
              now.handed_over);
   out->Gauge("cairn_health_checks_under_way", "Runs of checks that have begun or wait for their turn.",
              now.under_way);
+  out->Gauge("cairn_health_checks_behind_seconds",
+             "The longest time that a check had to wait for its start, in the last 10 to 20 seconds.",
+             absl::ToDoubleSeconds(now.behind.time));
   const std::string runs = "cairn_health_check_runs_total";
   const std::string help = "Runs of checks, by outcome.";
   out->Counter(runs, help, now.passing, {{"outcome", "passing"}});

@@ -24,6 +24,7 @@
 #include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/loop/ports.h"
+#include "server/services/health/check_backlog.h"
 #include "server/services/health/check_targets.h"
 #include "server/services/health/health_plan.h"
 #include "server/services/health/port_users.h"
@@ -60,6 +61,7 @@ struct HealthCheckStats {
   uint64_t plans = 0;            // proposed by this member
   DurationHistogram took;
   DurationHistogram lag;  // how much later than meant runs began
+  CheckDelay behind;
 };
 
 class HealthService final : private RegistryService::Observer,
@@ -161,6 +163,7 @@ class HealthService final : private RegistryService::Observer,
   RegistrySources expiry_sources_{kernel_, registry_, addresses_, [this] { return MayHold(); }};
   std::optional<ExpiryDriver> expiries_;
   HealthCheckStats counted_;
+  CheckBacklog backlog_;
   Lifetime lifetime_;
 };
 

@@ -1,11 +1,9 @@
 #include "server/services/health/probe.h"
 
-#include <memory>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "boost/asio/this_coro.hpp"
 #include "common/http/client_connection.h"
 #include "common/names/check_request.h"
 #include "server/services/health/grpc_exchange.h"
@@ -29,14 +27,25 @@ ProbeResult Result(cairn::v1::InstanceState state, std::string note) {
 }
 ProbeResult Bad(std::string note) { return Result(cairn::v1::INSTANCE_STATE_CRITICAL, std::move(note)); }
 
+ProbeResult NotRun(Shortage shortage, std::string note) {
+  ProbeResult result = Bad(std::move(note));
+  result.ran = false;
+  result.shortage = shortage;
+  return result;
+}
+
 ProbeResult FailureOf(const ClientConnection& connection, const std::string& host) {
+  namespace errc = boost::system::errc;
   using Step = ClientConnection::Step;
   const ClientConnection::Failure& failure = connection.failure();
   if (failure.step == Step::kResolve && connection.lookup() != nullptr && !connection.lookup()->begun) {
-    ProbeResult nothing = Bad(absl::StrCat("too many names are looked up at once: ", host, " had to wait"));
-    nothing.ran = false;
-    return nothing;
+    return NotRun(Shortage::kNameLookups,
+                  absl::StrCat("too many names are looked up at once: ", host, " had to wait"));
   }
+  if (failure.error == errc::too_many_files_open || failure.error == errc::too_many_files_open_in_system)
+    return NotRun(Shortage::kDescriptors, connection.Problem());
+  if (failure.error == errc::no_buffer_space || failure.error == errc::not_enough_memory)
+    return NotRun(Shortage::kMemory, connection.Problem());
   ProbeResult result = Bad(connection.Problem());
   result.port_closed =
       failure.step == Step::kConnect && failure.error == boost::asio::error::connection_refused;
@@ -106,18 +115,17 @@ awaitable<ProbeResult> RunHttp(const ProbeContext& context, const ProbeTarget& t
 
 }  // namespace
 
-awaitable<ProbeResult> RunProbe(ProbeContext context, std::shared_ptr<const ProbeTarget> target) {
-  const cairn::v1::Check& check = target->check;
-  const auto executor = co_await boost::asio::this_coro::executor;
-  ClientConnection connection(executor, *context.names, target->timeout);
-  if (check.has_http()) co_return co_await RunHttp(context, *target, connection);
-  const Url url{target->host, target->port, check.tcp().tls() || check.grpc().tls()};
+awaitable<ProbeResult> RunProbe(const ProbeContext& context, const ProbeTarget& target,
+                                ClientConnection& connection) {
+  const cairn::v1::Check& check = target.check;
+  if (check.has_http()) co_return co_await RunHttp(context, target, connection);
+  const Url url{target.host, target.port, check.tcp().tls() || check.grpc().tls()};
   const ClientConnection::Route route =
       RouteTo(context, check, url, check.tls_server_name(), /*reads_health_page=*/false);
   const bool is_open = co_await connection.Open(route);
   if (!is_open) co_return FailureOf(connection, url.host);
   if (check.has_tcp()) co_return Result(cairn::v1::INSTANCE_STATE_PASSING, "connected");
-  co_return co_await AskGrpc(connection, *target, url);
+  co_return co_await AskGrpc(connection, target, url);
 }
 
 }  // namespace cairn::server

@@ -5,24 +5,23 @@
 #define CAIRN_SERVER_SERVICES_HEALTH_PROBE_H_
 
 #include <functional>
-#include <memory>
 
 #include "boost/asio/awaitable.hpp"
 #include "boost/asio/ssl/context.hpp"
-#include "common/name_lookups.h"
+#include "common/http/client_connection.h"
 #include "server/services/health/check_targets.h"
 #include "server/services/health/prober.h"
 
 namespace cairn::server {
 
-struct ProbeContext {  // all outlive the run
+struct ProbeContext {
   const CheckTargets* targets;
   std::function<boost::asio::ssl::context&(bool verifies)> tls;
-  NameLookups* names;
 };
 
-// Ends within the target's timeout. State and note of the result are set.
-boost::asio::awaitable<ProbeResult> RunProbe(ProbeContext context, std::shared_ptr<const ProbeTarget> target);
+// Ends within the connection's time limit. The arguments must outlive the run.
+boost::asio::awaitable<ProbeResult> RunProbe(const ProbeContext& context, const ProbeTarget& target,
+                                             ClientConnection& connection);
 
 }  // namespace cairn::server
 

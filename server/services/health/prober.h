@@ -19,11 +19,15 @@ struct ProbeTarget {
   uint16_t port = 0;
   cairn::v1::Check check;  // its kind counts
   absl::Duration timeout;
-  bool may_redirect = true;      // false below feature level 3
-  bool is_silent = false;        // the run before got no answer in time: others need not wait behind it
-  std::string service = {};      // Services take turns.
-  std::string name_in_url = {};  // see HttpCheckRequest::StandInFor
+  bool may_redirect = true;       // false below feature level 3
+  bool is_silent = false;         // the run before got no answer in time: others need not wait behind it
+  std::string service = {};       // Services take turns.
+  bool expires_in_queue = false;  // Nobody needs the result if the run has had to wait for `timeout`.
+  std::string name_in_url = {};   // see HttpCheckRequest::StandInFor
 };
+
+// What a member lacks when its checks begin late.
+enum class Shortage : uint8_t { kProcessor, kDescriptors, kMemory, kNameLookups };
 
 struct ProbeResult {
   cairn::v1::InstanceState state = cairn::v1::INSTANCE_STATE_CRITICAL;  // PASSING, WARNING, CRITICAL
@@ -34,6 +38,7 @@ struct ProbeResult {
   bool ran = true;        // false: this member could not ask, which says nothing of the instance
   absl::Duration waited;  // until it began, because too many others were under way
   absl::Duration took;    // from then on
+  Shortage shortage = Shortage::kProcessor;  // the likely reason if it has waited, or did not run
 
   // The fault may lie between this member and the instance.
   bool unreachable() const { return state == cairn::v1::INSTANCE_STATE_CRITICAL && (timed_out || no_route); }

@@ -49,6 +49,8 @@ struct RunningCheck {
   std::string note;
   bool port_closed = false;  // in the run that `decided` comes from
   absl::Duration due;        // when the next run is meant to begin
+  std::optional<absl::Duration>
+      skipped_since;  // when the first of the last runs was due, if none of them ran
   bool under_way = false;
   bool proposing = false;
   std::unique_ptr<Timer> timer;
@@ -57,6 +59,8 @@ struct RunningCheck {
   bool has_passed = false;   // at this member, since the instance's last registration
   // Since `passed_at`: when a run has first found the port closed, or the check has failed by timeouts.
   std::optional<absl::Duration> gone_at;
+  // The middle of the last run that reached nothing. At its start, a live instance may just have been slow.
+  absl::Duration silent_at;
   CheckDoubt doubt;
 };
 using RunningCheckPtr = std::shared_ptr<RunningCheck>;

@@ -29,13 +29,20 @@ class ServiceTurns {
     if (service.waiting.size() == 1) Enqueue(service);
   }
 
+  bool has_waiting() const { return !queue_.empty(); }
+
   // Returns the check that may start now. The caller must pass its service to End() later.
   std::optional<Check> TakeNext() {
     if (queue_.empty()) return std::nullopt;
+    if (running_ >= places_ + (queue_.begin()->second->running == 0 ? places_ / 4 : 0)) return std::nullopt;
+    return TakeWithoutPlace();
+  }
+
+  // The same, although all places may be taken. A check must be waiting.
+  Check TakeWithoutPlace() {
     Service& service = *queue_.begin()->second;
-    if (running_ >= places_ + (service.running == 0 ? places_ / 4 : 0)) return std::nullopt;
     queue_.erase(queue_.begin());
-    std::optional<Check> check = std::move(service.waiting.front());
+    Check check = std::move(service.waiting.front());
     service.waiting.pop_front();
     ++service.running;
     ++running_;

@@ -67,7 +67,8 @@ void UnreachableChecks::Ask(const std::string& key, const RunningCheckPtr& runni
   };
   const CatalogInstance* instance = InstanceOf(member_.watched.at(key));
   if (is_change && owner_.MayHold() && instance != nullptr && IsListedOnMerit(*instance)) {
-    siblings_.Search(instance->shown, running->target->check.id(), running->doubt.helper, on_answer);
+    siblings_.Search(instance->shown, running->target->check.id(), running->doubt.helper, running->silent_at,
+                     on_answer);
   } else {
     on_answer();
   }
@@ -126,7 +127,7 @@ void UnreachableChecks::EndHoldIfSiblingsLive(const CheckedInstance& watched, co
   if (instance == nullptr || !instance->shown.held() || !owner_.MayHold()) return;
   const CatalogService& service = *member_.registry.catalog().Find(watched.name_space, watched.service);
   if (service.healthy == service.held) return;
-  siblings_.Search(instance->shown, running.target->check.id(), running.doubt.helper,
+  siblings_.Search(instance->shown, running.target->check.id(), running.doubt.helper, running.silent_at,
                    [this, key = watched.Key()](absl::Duration hold) {
                      if (hold != absl::ZeroDuration()) return;
                      internal::RegistryCommand command;

@@ -2,15 +2,14 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <utility>
 
 #include "boost/asio/steady_timer.hpp"
+#include "common/descriptors.h"
 #include "common/listen_backlog.h"
 
 namespace cairn::rpc {
@@ -24,10 +23,6 @@ constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 // The kernel's queue is served in order. If a busy loop took one connection in each turn, every client of a
 // crowd would give up in that queue, and then join it again.
 constexpr int kAcceptsPerTurn = 32;
-
-// The state and the log hold 320 tables open between them, as many again while a state is replaced; the
-// rest is for members, health checks and files that are being written.
-constexpr rlim_t kReservedDescriptors = 1024;
 
 // Left alone, TCP takes two hours to ask, and a quarter of one to give up what was sent.
 constexpr int kAskAfterSilentS = 30;
@@ -46,21 +41,12 @@ ErrorCode NoticeBrokenConnections(tcp::acceptor& acceptor) {
   return all ? ErrorCode() : ErrorCode(errno, boost::system::system_category());
 }
 
-// The lowest free number is given first: all below it are in use.
-bool IsReserved(int descriptor) { return static_cast<size_t>(descriptor) >= DescriptorsForClients(); }
-
 absl::Status ListenError(const std::string& address, uint16_t port, const ErrorCode& error) {
   return absl::UnavailableError("cannot listen on " + address + ":" + std::to_string(port) + ": " +
                                 error.message());
 }
 
 }  // namespace
-
-size_t DescriptorsForClients() {
-  rlimit limit;
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return SIZE_MAX;
-  return limit.rlim_cur - std::min(kReservedDescriptors, limit.rlim_cur / 2);
-}
 
 struct TcpListener::State {
   State(boost::asio::io_context& loop, OnAccept on_accept, OnTurnedAway on_turned_away)
@@ -131,7 +117,7 @@ void TcpListener::Accept(const std::shared_ptr<State>& state) {
 }
 
 void TcpListener::HandOn(const std::shared_ptr<State>& state, tcp::socket socket) {
-  if (IsReserved(socket.native_handle())) {
+  if (!AdmitClientDescriptor(socket.native_handle())) {
     if (state->on_turned_away != nullptr) state->on_turned_away();
     return;
   }

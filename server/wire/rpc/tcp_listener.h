@@ -4,8 +4,7 @@
 // the kernel asks after 30 s of silence, and ends the connection when nothing has answered, or nothing of
 // what was sent has been taken, for a minute. Who only stands still answers, as long as nothing waits for it.
 //
-// Clients leave some file descriptors free: at most 1,024, of a low limit (RLIMIT_NOFILE) half. Without one
-// for its log or its state the member ends.
+// It turns clients away when their share of the file descriptors is in use (common/descriptors.h).
 //
 // Thread safety: none; the thread that runs the io_context, which outlives it.
 #ifndef CAIRN_SERVER_WIRE_RPC_TCP_LISTENER_H_
@@ -24,9 +23,6 @@
 #include "server/wire/socket/tls_endpoint.h"
 
 namespace cairn::rpc {
-
-// The number of file descriptors from which on listeners turn clients away.
-size_t DescriptorsForClients();
 
 class TcpListener {
  public:

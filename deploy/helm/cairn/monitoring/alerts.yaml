@@ -75,6 +75,13 @@ groups:
         annotations:
           summary: "The core loop of {{ $labels.instance }} is nearly full. Run cairn top."
           runbook_url: docs/capacity.md#when-one-core-loop-is-the-limit
+      - alert: CairnChecksBehind
+        expr: cairn_health_checks_behind_seconds{job=~".*cairn.*"} > 5
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Health checks on {{ $labels.instance }} start {{ $value | humanizeDuration }} late. Run cairn doctor."
+          runbook_url: docs/health-checks.md#many-checks
       - alert: CairnSlowNetwork
         expr: histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket{job=~".*cairn.*"}[5m])) > 0.15
         for: 10m

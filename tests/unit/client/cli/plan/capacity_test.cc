@@ -16,13 +16,13 @@ constexpr char kModel[] = R"({
   "cpu_us": {"idle": 1000, "changes": {"once": 100, "each": 10}, "heartbeat_calls": {"once": 50, "each": 0},
              "heartbeats": {"once": 1, "each": 0}, "polls": {"once": 20, "each": 0}, "polled": {"once": 2, "each": 0},
              "events": {"once": 5, "each": 0}, "releases": {"once": 1000, "each": 500},
-             "deliveries": {"once": 7, "each": 0}},
+             "deliveries": {"once": 7, "each": 0}, "check_runs": {"once": 80, "each": 0}},
   "network_bytes": {"idle": 0, "changes": {"once": 0, "each": 100}, "heartbeat_calls": {"once": 0, "each": 0},
              "heartbeats": {"once": 0, "each": 0}, "polls": {"once": 10, "each": 0}, "polled": {"once": 100, "each": 0},
              "events": {"once": 200, "each": 0}, "releases": {"once": 0, "each": 0},
-             "deliveries": {"once": 300, "each": 0}},
+             "deliveries": {"once": 300, "each": 0}, "check_runs": {"once": 150, "each": 0}},
   "memory_bytes": {"idle": 1000000, "instances": {"once": 0, "each": 1000}, "watches": {"once": 500, "each": 0},
-             "config_watches": {"once": 2000, "each": 0}}
+             "config_watches": {"once": 2000, "each": 0}, "checks": {"once": 900, "each": 0}}
 })";
 
 RegistrySize Size() {
@@ -74,6 +74,19 @@ TEST(CapacityTest, ConfigurationsCostByReleasesAndTheClientsOfEach) {
                    3 * 40 * 300);
 }
 
+TEST(CapacityTest, CheckedInstancesCostRunsInsteadOfHeartbeats) {
+  const auto model = CapacityModel::Parse(kModel);
+  ASSERT_TRUE(model.ok()) << model.status();
+  RegistrySize size = Size();
+  const CapacityNeed without = model->Needs(size, Following::kWatches);
+  size.checked = 100;
+  const CapacityNeed with = model->Needs(size, Following::kWatches);
+  // 10 runs replace 20 heartbeats in 5 calls.
+  EXPECT_NEAR((with.cpu_cores - without.cpu_cores) * 1e6, 10 * 80 - (5 * 50 + 20), 1e-3);
+  EXPECT_DOUBLE_EQ(with.network_bytes_per_s - without.network_bytes_per_s, 10 * 150);
+  EXPECT_DOUBLE_EQ(with.memory_bytes - without.memory_bytes, 100 * 900);
+}
+
 TEST(CapacityTest, AModelThatLacksSomethingIsRefused) {
   EXPECT_FALSE(CapacityModel::Parse("").ok());
   EXPECT_FALSE(CapacityModel::Parse("[]").ok());
@@ -110,6 +123,19 @@ TEST_F(PlanTest, MoreOfAnythingNeedsMore) {
   EXPECT_GT(cores("1000", "900", "10", "3"), base);
   EXPECT_GT(cores("1000", "100", "90", "3"), base);
   EXPECT_GT(cores("1000", "100", "10", "5"), base);
+}
+
+TEST_F(PlanTest, ChecksNeedProcessorsAndOpenFiles) {
+  const auto plan = [](const char* checked, const char* interval) {
+    return std::vector<const char*>{"plan",  "--services", "30000", "--clients", "0",     "--rate",
+                                    "0",     "--members",  "3",     "--checked", checked, "--check-interval",
+                                    interval};
+  };
+  const Json slow = RunJson(plan("30000", "10s")), quick = RunJson(plan("30000", "1s"));
+  EXPECT_GT(quick["watches"]["cpu_cores"], 5 * slow["watches"]["cpu_cores"].get<double>());
+  ASSERT_EQ(Run(plan("30000", "10s")), kExitOk) << err_;
+  EXPECT_THAT(out_, HasSubstr("about " + slow["open_files_for_checks"].dump() + " open files"));
+  EXPECT_EQ(Run(plan("30001", "10s")), kExitUsage);
 }
 
 TEST_F(PlanTest, WrongSizesAreRefused) {

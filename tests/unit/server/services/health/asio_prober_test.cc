@@ -1,6 +1,8 @@
 // Checks against real sockets on loopback: servers that redirect, send without end, say nothing, hang up.
 #include "server/services/health/asio_prober.h"
 
+#include <fcntl.h>
+
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -15,9 +17,11 @@
 #include "boost/asio/read_until.hpp"
 #include "boost/asio/streambuf.hpp"
 #include "boost/asio/write.hpp"
+#include "common/descriptors.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/loop/asio_loop.h"
+#include "tests/unit/common/low_descriptor_limit.h"
 
 namespace cairn::server {
 namespace {
@@ -220,7 +224,7 @@ TEST_F(AsioProberTest, ANameIsJudgedByWhereItLeads) {
 
 TEST_F(AsioProberTest, MoreThanSoManyAtOnceWaitForTheirTurn) {
   TestServer silent([](tcp::socket&) {});
-  AsioProber one_at_a_time(loop_, targets_, /*at_once=*/1);
+  AsioProber one_at_a_time(loop_, targets_, {.places = 1, .bytes_of_extras = 0});
   int ended = 0;
   absl::Duration waited;
   const absl::Duration begin = loop_.Now();
@@ -238,7 +242,7 @@ TEST_F(AsioProberTest, MoreThanSoManyAtOnceWaitForTheirTurn) {
 TEST_F(AsioProberTest, TargetsThatSayNothingHoldUpNobodyElse) {
   TestServer silent([](tcp::socket&) {});
   TestServer server(Answering("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"));
-  AsioProber one_at_a_time(loop_, targets_, /*at_once=*/1);
+  AsioProber one_at_a_time(loop_, targets_, {.places = 1, .bytes_of_extras = 0});
   const ProbeResult first = Probe(Target(silent.port(), absl::Milliseconds(100)));
   EXPECT_TRUE(first.timed_out);
   for (int i = 0; i < 10; ++i) {
@@ -251,6 +255,98 @@ TEST_F(AsioProberTest, TargetsThatSayNothingHoldUpNobodyElse) {
   while (!result.has_value()) loop_.io().run_one();
   EXPECT_EQ(result->state, INSTANCE_STATE_PASSING);
   EXPECT_FALSE(result->timed_out);
+}
+
+// A listener that never accepts, and whose full queue drops the packets of further connections.
+class BlackHole {
+ public:
+  BlackHole() {
+    acceptor_.listen(0);
+    first_.connect(acceptor_.local_endpoint());
+  }
+  uint16_t port() const { return acceptor_.local_endpoint().port(); }
+
+ private:
+  boost::asio::io_context io_;
+  tcp::acceptor acceptor_{io_, tcp::endpoint(boost::asio::ip::address_v4::loopback(), 0)};
+  tcp::socket first_{io_};
+};
+
+size_t OpenDescriptors() {
+  size_t count = 0;
+  for (int descriptor = 0; descriptor < 1024; ++descriptor) count += fcntl(descriptor, F_GETFD) >= 0 ? 1 : 0;
+  return count;
+}
+
+TEST_F(AsioProberTest, ChecksBeyondThePlacesRunTogether) {
+  TestServer silent([](tcp::socket&) {});
+  TestServer server(Answering("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"));
+  AsioProber prober(loop_, targets_, {.places = 1});
+  for (int i = 0; i < 150; ++i)
+    prober.Probe(Target(silent.port(), absl::Hours(1)),
+                 [](const ProbeResult&) { FAIL() << "it has an hour"; });
+  std::optional<ProbeResult> result;
+  prober.Probe(Target(server.port()), [&](ProbeResult probed) { result = std::move(probed); });
+  while (!result.has_value()) loop_.io().run_one();
+  EXPECT_EQ(result->state, INSTANCE_STATE_PASSING);
+  while (silent.connections() < 150) std::this_thread::yield();
+}
+
+TEST_F(AsioProberTest, ExtrasLeaveDescriptorsToClientsAndStillRun) {
+  const LowDescriptorLimit limit(256);
+  const BlackHole silent;
+  AsioProber prober(loop_, targets_);
+  std::vector<ProbeResult> results;
+  for (int i = 0; i < 300; ++i) {
+    prober.Probe(Target(silent.port(), absl::Milliseconds(200)),
+                 [&](ProbeResult result) { results.push_back(std::move(result)); });
+  }
+  while (results.size() < 300) {
+    loop_.io().run_one();
+    ASSERT_LT(OpenDescriptors(), DescriptorsForClients());
+  }
+  for (const ProbeResult& result : results) ASSERT_TRUE(result.ran && result.timed_out) << result.note;
+  EXPECT_EQ(results.back().shortage, Shortage::kDescriptors);
+}
+
+TEST_F(AsioProberTest, AClientTakesDescriptorsBackAndNoCheckFailsForThat) {
+  const LowDescriptorLimit limit(256);
+  const BlackHole silent;
+  AsioProber prober(loop_, targets_);
+  for (int i = 0; i < 300; ++i)
+    prober.Probe(Target(silent.port(), absl::Hours(1)),
+                 [](const ProbeResult&) { FAIL() << "it has an hour"; });
+  while (OpenDescriptors() < DescriptorsForBorrowers()) std::this_thread::yield();
+  EXPECT_TRUE(AdmitClientDescriptor(static_cast<int>(DescriptorsForClients())));
+  while (OpenDescriptors() > DescriptorsForBorrowers() - DescriptorsForClients() / 8)
+    std::this_thread::yield();
+  loop_.io().poll();
+}
+
+TEST_F(AsioProberTest, WithoutADescriptorACheckSaysNothingOfItsInstance) {
+  TestServer server(Answering("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"));
+  const auto target = Target(server.port());
+  ASSERT_EQ(Probe(target).state, INSTANCE_STATE_PASSING);
+  const LowDescriptorLimit limit(1);
+  const ProbeResult result = Probe(target);
+  EXPECT_FALSE(result.ran);
+  EXPECT_EQ(result.shortage, Shortage::kDescriptors);
+}
+
+TEST_F(AsioProberTest, ARunThatNobodyNeedsAnyMoreIsDropped) {
+  TestServer silent([](tcp::socket&) {});
+  TestServer server(Answering("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"));
+  AsioProber one_at_a_time(loop_, targets_, {.places = 1, .bytes_of_extras = 0});
+  one_at_a_time.Probe(Target(silent.port(), absl::Milliseconds(200)), [](const ProbeResult&) {});
+  std::vector<bool> ran;
+  for (const absl::Duration timeout : {absl::Milliseconds(10), absl::Hours(1)}) {
+    const auto target = Target(server.port(), timeout);
+    target->expires_in_queue = true;
+    one_at_a_time.Probe(target, [&](const ProbeResult& result) { ran.push_back(result.ran); });
+  }
+  while (ran.size() < 2) loop_.io().run_one();
+  EXPECT_EQ(ran, (std::vector{false, true}));
+  EXPECT_EQ(server.connections(), 1);
 }
 
 TEST_F(AsioProberTest, ItEndsWithRunsUnderWay) {

@@ -9,6 +9,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "server/services/health/check_findings.h"
 #include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/server/api/etcd/local_kernel.h"
 #include "tests/unit/server/services/registry/registry_fixture.h"
@@ -55,6 +56,7 @@ class FakeProber final : public Prober {
   ProbeResult ResultNow() const {
     ProbeResult result;
     result.timed_out = timed_out;
+    result.ran = ran;
     result.state = state;
     result.note = "said so";
     return result;
@@ -62,6 +64,7 @@ class FakeProber final : public Prober {
   Loop& loop_;
   cairn::v1::InstanceState state = INSTANCE_STATE_PASSING;
   bool timed_out = false;
+  bool ran = true;
   bool hold = false;
   std::vector<absl::AnyInvocable<void(ProbeResult)>> held;
   std::vector<absl::Duration> began;
@@ -460,6 +463,44 @@ TEST_F(HealthServiceTest, WhoDidNotAnswerIsAskedApartUntilItDoes) {
   EXPECT_TRUE(prober_.last->is_silent) << "also when it has registered again";
   while (prober_.runs < 4) Advance(absl::Seconds(1));
   EXPECT_FALSE(prober_.last->is_silent);
+}
+
+TEST_F(HealthServiceTest, DoctorSaysHowLateChecksBeginAndForgetsIt) {
+  const auto findings = [this] {
+    v1::DiagnoseResponse out;
+    AddCheckFindings("m1", kernel_.self(), health_->stats(), &out);
+    return out.findings();
+  };
+  const auto answer = [this](absl::Duration waited, absl::Duration took) {
+    while (prober_.held.empty()) Advance(absl::Milliseconds(10));
+    Advance(waited + took);
+    ProbeResult result = prober_.ResultNow();
+    result.waited = waited;
+    result.took = took;
+    result.shortage = Shortage::kDescriptors;
+    std::exchange(prober_.held, {}).front()(result);
+  };
+  prober_.hold = true;
+  Register("1");
+  answer(absl::Seconds(1), absl::Seconds(30));
+  answer(absl::ZeroDuration(), absl::Seconds(30));
+  EXPECT_TRUE(findings().empty()) << "a slow page is not the member's fault";
+  answer(absl::Seconds(42), absl::Seconds(1));
+  ASSERT_EQ(findings().size(), 1);
+  EXPECT_THAT(findings()[0].text(), testing::HasSubstr("up to 42 s late"));
+  EXPECT_THAT(findings()[0].next_step(), testing::HasSubstr("open files"));
+  prober_.hold = false;
+  Advance(absl::Seconds(21));
+  EXPECT_TRUE(findings().empty());
+}
+
+TEST_F(HealthServiceTest, RunsThatCannotBeginAddUpToADelay) {
+  Register("1");
+  Advance(absl::Seconds(3));
+  prober_.ran = false;
+  Advance(absl::Minutes(1));
+  EXPECT_GT(health_->stats().behind.time, absl::Seconds(35));
+  EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_PASSING);
 }
 
 TEST_F(HealthServiceTest, ForbiddenTargetsAreRefusedWithTheRegistration) {

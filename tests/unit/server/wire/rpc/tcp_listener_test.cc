@@ -1,31 +1,16 @@
 #include "server/wire/rpc/tcp_listener.h"
 
 #include <gtest/gtest.h>
-#include <sys/resource.h>
 
-#include <algorithm>
 #include <utility>
 #include <vector>
+
+#include "tests/unit/common/low_descriptor_limit.h"
 
 namespace cairn::rpc {
 namespace {
 
 using boost::asio::ip::tcp;
-
-class LowDescriptorLimit {
- public:
-  explicit LowDescriptorLimit(rlim_t limit) {
-    EXPECT_EQ(getrlimit(RLIMIT_NOFILE, &before_), 0);
-    const rlimit low{std::min(before_.rlim_cur, limit), before_.rlim_max};
-    EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &low), 0);
-  }
-  ~LowDescriptorLimit() { setrlimit(RLIMIT_NOFILE, &before_); }
-  LowDescriptorLimit(const LowDescriptorLimit&) = delete;
-  LowDescriptorLimit& operator=(const LowDescriptorLimit&) = delete;
-
- private:
-  rlimit before_;
-};
 
 TEST(TcpListenerTest, ClientsLeaveDescriptorsForTheLogAndTheState) {
   const LowDescriptorLimit limit(256);
