@@ -251,6 +251,12 @@ class RocksDbStateEngine::BackgroundWatch : public rocksdb::EventListener {
   void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) override {
     if (info.new_bg_error.ok()) SetError(rocksdb::Status::OK());
   }
+  // A memtable that is full before the previous one is flushed shows that writers will soon have to wait.
+  void OnMemTableSealed(const rocksdb::MemTableInfo& info) override {
+    if (info.cf_name != kFamilyNames[0]) return;
+    const std::lock_guard lock(mutex_);
+    limiter_->HurryFlushes(std::exchange(sealed_from_, info.first_seqno) > flushed_);
+  }
   // RocksDB calls this on the thread that flushes.
   void OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) override {
     SkipPerfCounters();
@@ -305,8 +311,9 @@ class RocksDbStateEngine::BackgroundWatch : public rocksdb::EventListener {
   std::atomic<size_t> flushed_tables_{0};
   mutable std::mutex mutex_;
   std::condition_variable changed_;
-  rocksdb::Status error_;                // guarded by mutex_, as all below
-  rocksdb::SequenceNumber flushed_ = 0;  // of the newest write that is in a table
+  rocksdb::Status error_;                    // guarded by mutex_, as all below
+  rocksdb::SequenceNumber flushed_ = 0;      // of the newest write that is in a table
+  rocksdb::SequenceNumber sealed_from_ = 0;  // the first write of the newest full memtable
   bool ended_ = false;
 };
 

@@ -55,6 +55,8 @@ rocksdb::DBOptions CommonDbOptions(rocksdb::Env* env) {
   // RocksDB would start one thread for the compactions of both databases: the log's tables, which only have
   // to be moved, must not wait for the state's.
   options.env->IncBackgroundThreadsIfNeeded(2, rocksdb::Env::Priority::LOW);
+  // The same holds for flushes, because those of the state pause for their rate limit.
+  options.env->IncBackgroundThreadsIfNeeded(2, rocksdb::Env::Priority::HIGH);
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.skip_stats_update_on_db_open = true;

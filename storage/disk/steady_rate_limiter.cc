@@ -8,6 +8,7 @@ namespace cairn::storage {
 namespace {
 constexpr int64_t kCompactionShare = 4;  // one in so many bytes a second
 constexpr int64_t kPiecesASecond = 400;
+constexpr int64_t kHurriedFlushes = 4;  // times the rate
 }  // namespace
 
 SteadyRateLimiter::SteadyRateLimiter(int64_t bytes_per_second, Clock clock)
@@ -24,8 +25,10 @@ void SteadyRateLimiter::Request(int64_t bytes, rocksdb::Env::IOPriority priority
   bytes_ += bytes;
   ++requests_;
   const bool compacts = priority == rocksdb::Env::IO_LOW && !hurry_;
+  const int64_t rate =
+      bytes_per_second_ * (priority != rocksdb::Env::IO_LOW && flushes_hurry_ ? kHurriedFlushes : 1);
   const std::chrono::duration<double> cost(static_cast<double>(compacts ? bytes * kCompactionShare : bytes) /
-                                           static_cast<double>(bytes_per_second_));
+                                           static_cast<double>(rate));
   Time begin;
   {
     std::lock_guard lock(mutex_);

@@ -36,6 +36,8 @@ class SteadyRateLimiter : public rocksdb::RateLimiter {
   void Request(int64_t bytes, rocksdb::Env::IOPriority priority) override;
   // From now on they are granted the same as flushes, or no longer.
   void HurryCompactions(bool hurry) { hurry_ = hurry; }
+  // Flushes then get four times the rate. Without that, the limit would also cap the writers.
+  void HurryFlushes(bool hurry) { flushes_hurry_ = hurry; }
   int64_t GetSingleBurstBytes() const override;
   // Of all priorities together, whichever is asked for.
   int64_t GetTotalBytesThrough(rocksdb::Env::IOPriority priority) const override;
@@ -50,6 +52,7 @@ class SteadyRateLimiter : public rocksdb::RateLimiter {
   std::atomic<int64_t> bytes_{0};
   std::atomic<int64_t> requests_{0};
   std::atomic<bool> hurry_{false};
+  std::atomic<bool> flushes_hurry_{false};
   std::mutex mutex_;
   // Guarded by mutex_: when what has been granted is written at the agreed speed.
   Time free_at_, compactions_free_at_;

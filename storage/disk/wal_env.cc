@@ -74,6 +74,18 @@ class WalWithoutIdleSyncs final : public rocksdb::FSWritableFileOwnerWrapper {
   std::atomic<bool> needs_sync_ = true;
 };
 
+// Only a follower that is far behind reads the log's tables. In the page cache they would displace the
+// state's.
+class UncachedTable final : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
+
+  rocksdb::IOStatus Close(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
+    target()->InvalidateCache(0, 0).PermitUncheckedError();
+    return target()->Close(options, debug);
+  }
+};
+
 }  // namespace
 
 class WalEnv::Files final : public rocksdb::FileSystemWrapper {
@@ -84,7 +96,11 @@ class WalEnv::Files final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
-    if (!path.ends_with(".log")) return target()->NewWritableFile(path, options, file, debug);
+    if (!path.ends_with(".log")) {
+      rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+      if (status.ok() && path.ends_with(".sst")) *file = std::make_unique<UncachedTable>(std::move(*file));
+      return status;
+    }
     constexpr std::chrono::milliseconds kPause{50};
     for (bool told = false;; told = true) {
       rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);

@@ -56,5 +56,15 @@ TEST_F(SteadyRateLimiterTest, HurriedCompactionsHaveTheWholeRate) {
   EXPECT_EQ(ElapsedMs(), 20);
 }
 
+TEST_F(SteadyRateLimiterTest, HurriedFlushesGoFasterButCompactionsDoNot) {
+  limiter_.HurryFlushes(true);
+  Request(20'000);
+  Request(20'000);
+  EXPECT_EQ(ElapsedMs(), 5);
+  Compact(20'000);
+  Compact(20'000);
+  EXPECT_EQ(ElapsedMs(), 85);
+}
+
 }  // namespace
 }  // namespace cairn::storage
