@@ -38,7 +38,7 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/node_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "raft/types.h"
@@ -187,11 +187,11 @@ class Lessor {
 
   bool leading_ = false;
   raft::Term term_;
-  Point counted_;          // confirmed so far
-  absl::Duration anchor_;  // the loop time at which counted_ was reached
-  absl::flat_hash_map<storage::LeaseId, Lease> leases_;
-  Schedule by_expiry_;      // every lease that is not expiring
-  Schedule by_checkpoint_;  // every lease that is not expiring
+  Point counted_;                                        // confirmed so far
+  absl::Duration anchor_;                                // the loop time at which counted_ was reached
+  absl::node_hash_map<storage::LeaseId, Lease> leases_;  // Empty slots of a flat map would be large.
+  Schedule by_expiry_;                                   // every lease that is not expiring
+  Schedule by_checkpoint_;                               // every lease that is not expiring
   std::deque<storage::LeaseId> unclassified_;
 };
 
