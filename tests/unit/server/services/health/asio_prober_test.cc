@@ -272,9 +272,11 @@ class BlackHole {
   tcp::socket first_{io_};
 };
 
+// Counts those in the clients' share.
 size_t OpenDescriptors() {
   size_t count = 0;
-  for (int descriptor = 0; descriptor < 1024; ++descriptor) count += fcntl(descriptor, F_GETFD) >= 0 ? 1 : 0;
+  for (int descriptor = static_cast<int>(DescriptorsForClients()) - 1; descriptor >= 0; --descriptor)
+    count += fcntl(descriptor, F_GETFD) >= 0 ? 1 : 0;
   return count;
 }
 
@@ -317,9 +319,8 @@ TEST_F(AsioProberTest, AClientTakesDescriptorsBackAndNoCheckFailsForThat) {
     prober.Probe(Target(silent.port(), absl::Hours(1)),
                  [](const ProbeResult&) { FAIL() << "it has an hour"; });
   while (OpenDescriptors() < DescriptorsForBorrowers()) std::this_thread::yield();
-  EXPECT_TRUE(AdmitClientDescriptor(static_cast<int>(DescriptorsForClients())));
-  while (OpenDescriptors() > DescriptorsForBorrowers() - DescriptorsForClients() / 8)
-    std::this_thread::yield();
+  while (OpenDescriptors() > DescriptorsForBorrowers() / 2)
+    ASSERT_TRUE(AdmitClientDescriptor(static_cast<int>(DescriptorsForClients())));
   loop_.io().poll();
 }
 
