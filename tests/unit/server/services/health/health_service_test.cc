@@ -49,6 +49,7 @@ class FakeProber final : public Prober {
     last = target;
     if (hold) {
       held.push_back(std::move(done));
+      held_targets.push_back(target);
       return;
     }
     loop_.Post([result = ResultNow(), done = std::move(done)]() mutable { done(std::move(result)); });
@@ -67,6 +68,7 @@ class FakeProber final : public Prober {
   bool ran = true;
   bool hold = false;
   std::vector<absl::AnyInvocable<void(ProbeResult)>> held;
+  std::vector<std::shared_ptr<const ProbeTarget>> held_targets;
   std::vector<absl::Duration> began;
   std::shared_ptr<const ProbeTarget> last;
   int runs = 0;
@@ -90,7 +92,7 @@ class HealthServiceTest : public testing::Test {
     cairn::v1::Instance* instance = request.add_instances();
     instance->set_service("web");
     instance->set_id(id);
-    instance->set_address("10.0.0.1");
+    instance->set_address("10.0.0." + id);
     cairn::v1::Check* check = instance->add_checks();
     check->set_id("alive");
     check->set_port(80);
@@ -463,6 +465,58 @@ TEST_F(HealthServiceTest, WhoDidNotAnswerIsAskedApartUntilItDoes) {
   EXPECT_TRUE(prober_.last->is_silent) << "also when it has registered again";
   while (prober_.runs < 4) Advance(absl::Seconds(1));
   EXPECT_FALSE(prober_.last->is_silent);
+}
+
+class SilentZoneTest : public HealthServiceTest {
+ protected:
+  static constexpr int kInstances = 60;
+
+  SilentZoneTest() {
+    RaiseLevel(storage::Level::kFairGuards);
+    for (int number = 0; number < kInstances; ++number) Register(std::to_string(number));
+    Advance(absl::Seconds(3));
+    prober_.hold = true;
+  }
+  // Answers each run at once, or lets it time out.
+  void Run(absl::Duration time, const std::function<bool(const ProbeTarget&)>& is_silent) {
+    for (const absl::Duration end = kernel_.loop().Now() + time; kernel_.loop().Now() < end;) {
+      Advance(absl::Milliseconds(50));
+      const auto targets = std::exchange(prober_.held_targets, {});
+      auto runs = std::exchange(prober_.held, {});
+      for (size_t i = 0; i < runs.size(); ++i) {
+        witness_runs_ += targets[i]->expires_in_queue ? 1 : 0;
+        ProbeResult result;
+        result.timed_out = is_silent(*targets[i]);
+        result.state = result.timed_out ? INSTANCE_STATE_CRITICAL : INSTANCE_STATE_PASSING;
+        result.took = result.timed_out ? targets[i]->timeout : absl::ZeroDuration();
+        timers_.push_back(kernel_.loop().After(
+            result.took, [done = std::move(runs[i]), result]() mutable { done(result); }));
+      }
+    }
+  }
+  size_t Listed() { return registry_.catalog().Find("default", "web")->healthy; }
+
+  int witness_runs_ = 0;
+  std::vector<std::unique_ptr<Timer>> timers_;
+};
+
+bool IsInFirstZone(const ProbeTarget& target) { return (target.host.back() - '0') % 3 == 0; }
+
+TEST_F(SilentZoneTest, TheFailuresOfAServiceShareTheirWitnesses) {
+  Run(absl::Seconds(25), IsInFirstZone);
+  EXPECT_EQ(Listed(), 36);
+  EXPECT_GT(witness_runs_, 0);
+  EXPECT_LT(witness_runs_, kInstances);
+}
+
+TEST_F(SilentZoneTest, EarlierWitnessesDoNotCountInALaterCut) {
+  Run(absl::Seconds(14), IsInFirstZone);
+  ASSERT_EQ(Listed(), 36);
+  Run(absl::Seconds(40), [](const ProbeTarget&) { return true; });
+  for (int number = 0; number < kInstances; ++number) {
+    const v1::Instance& instance = Shown(std::to_string(number));
+    EXPECT_TRUE(instance.held() || number % 10 % 3 == 0) << number;
+  }
 }
 
 TEST_F(HealthServiceTest, DoctorSaysHowLateChecksBeginAndForgetsIt) {
