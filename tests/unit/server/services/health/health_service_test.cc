@@ -510,7 +510,7 @@ TEST_F(SilentZoneTest, TheFailuresOfAServiceShareTheirWitnesses) {
 }
 
 TEST_F(SilentZoneTest, EarlierWitnessesDoNotCountInALaterCut) {
-  Run(absl::Seconds(14), IsInFirstZone);
+  Run(absl::Seconds(17), IsInFirstZone);
   ASSERT_EQ(Listed(), 36);
   Run(absl::Seconds(40), [](const ProbeTarget&) { return true; });
   for (int number = 0; number < kInstances; ++number) {
