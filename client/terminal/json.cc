@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "client/terminal/text.h"
+#include "common/shown_text.h"
 #include "common/utf8.h"
 
 namespace cairn::client {
@@ -170,6 +171,10 @@ Json ToJson(const etcdserverpb::AlarmResponse& response) {
                               {"alarm", absl::AsciiStrToLower(etcdserverpb::AlarmType_Name(alarm.alarm()))}});
   }
   return json;
+}
+
+std::string JsonLine(const Json& json) {
+  return ShownJson(json.dump(-1, ' ', false, Json::error_handler_t::replace)) + "\n";
 }
 
 }  // namespace cairn::client

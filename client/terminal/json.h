@@ -34,6 +34,9 @@ Json ToJson(const etcdserverpb::LeaseLeasesResponse& response);
 Json ToJson(const etcdserverpb::StatusResponse& response);
 Json ToJson(const etcdserverpb::AlarmResponse& response);
 
+// One line with its line break. Characters that could command a terminal are escaped, which keeps the value.
+std::string JsonLine(const Json& json);
+
 }  // namespace cairn::client
 
 #endif  // CAIRN_CLIENT_TERMINAL_JSON_H_

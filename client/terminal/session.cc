@@ -76,7 +76,7 @@ void Session::Note(std::string_view text) {
   // Standard error has no buffer, and a container's log can reorder the pieces of a line that takes several
   // writes.
   if (json()) {
-    streams_.err << absl::StrCat(Json{{"note", BytesToJson(text)}}.dump(), "\n");
+    streams_.err << JsonLine({{"note", BytesToJson(text)}});
   } else {
     streams_.err << absl::StrCat("cairn: ", ShownLines(text), "\n");
   }
@@ -148,7 +148,7 @@ void PrintError(std::ostream& err, Format format, const absl::Status& status, st
   Json error = {{"code", absl::StatusCodeToString(status.code())}, {"message", BytesToJson(message)}};
   if (!next_step.empty()) error["next_step"] = next_step;
   error["outcome_unknown"] = OutcomeUnknown(status);
-  err << Json{{"error", error}}.dump() << '\n';
+  err << JsonLine({{"error", error}});
 }
 
 }  // namespace cairn::client

@@ -70,9 +70,7 @@ class Session {
   std::ostream& out() { return streams_.out; }
   std::ostream& err() { return streams_.err; }
 
-  void PrintJson(const Json& json) {
-    streams_.out << json.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
-  }
+  void PrintJson(const Json& json) { streams_.out << JsonLine(json); }
 
   // For what a person should know beside the answer.
   void Note(std::string_view text);

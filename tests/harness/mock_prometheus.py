@@ -15,7 +15,8 @@ def vector(*values):
 class MockPrometheus(http.server.ThreadingHTTPServer):
     """`answers` maps a query to a status and a body, or to a function that writes the answer itself.
 
-    `earlier` does the same for questions about the past. Other queries match nothing.
+    `earlier` does the same for questions about the past. Other queries match nothing. `pages` maps the target of a
+    GET to its data, and other targets get 503.
     """
 
     def __init__(self, tls=None):
@@ -23,7 +24,7 @@ class MockPrometheus(http.server.ThreadingHTTPServer):
         if tls is not None:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
-        self.answers, self.earlier, self.requests = {}, {}, []
+        self.answers, self.earlier, self.pages, self.requests = {}, {}, {}, []
         self.closed = threading.Event()
 
     def __enter__(self):
@@ -37,6 +38,12 @@ class MockPrometheus(http.server.ThreadingHTTPServer):
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        data = self.server.pages.get(urllib.parse.unquote(self.path))
+        self.send_response(503 if data is None else 200)
+        self.end_headers()
+        self.wfile.write(json.dumps({"data": data}).encode())
+
     def do_POST(self):
         form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
         self.server.requests.append((self.path, self.headers.get("Authorization"), form["query"]))

@@ -113,8 +113,9 @@ absl::Status CopyRepository::ExplainFailedUpload(absl::Status failure) {
 absl::Status CopyRepository::JudgeFailedRead(const char* result, const absl::Status& failure) {
   if (absl::IsCancelled(failure)) return failure;
   const std::string text = absl::StrCat(result, ": ", failure.message());
-  // A storage that has stopped answering proves no damage.
-  if (!ReadWith(restic_, {"cat", "config"}).ok()) return absl::InternalError(text);
+  // Neither an interrupted restic nor a storage that has stopped answering proves a damage.
+  if (Restic::WasInterrupted(failure) || !ReadWith(restic_, {"cat", "config"}).ok())
+    return absl::InternalError(text);
   SetMark(damaged_mark_);
   return absl::DataLossError(
       text +

@@ -34,6 +34,10 @@ constexpr size_t kMostMessageBytes = 600;
 // From version 0.17 on, restic exits with this code if there is no repository.
 constexpr int kNoRepositoryCode = 10;
 constexpr const char* kNoRepositoryPayload = "cairn/no-repository";
+// restic exits with these after a crash, such as for lack of memory, and after a signal that it handles.
+constexpr int kCrashedCode = 2;
+constexpr int kSignalledCode = 130;
+constexpr const char* kInterruptedPayload = "cairn/interrupted";
 
 std::string WithoutLogin(std::string repository) {
   const size_t slashes = repository.find("://");
@@ -117,15 +121,18 @@ absl::Status AwaitRestic(pid_t pid, const std::string& command, const std::atomi
   }
   if (WIFEXITED(end) && WEXITSTATUS(end) == 0) return absl::OkStatus();
   if (stop) return absl::CancelledError("the copy was stopped");
-  if (SteadyTime() > deadline) {
-    return absl::InternalError(
-        absl::StrCat("restic ", command, " was stopped after ", absl::FormatDuration(kLongestResticRun)));
-  }
-  absl::Status failure = absl::InternalError(
-      absl::StrCat("restic ", command,
-                   WIFEXITED(end) ? " has failed" : absl::StrCat(" was killed by signal ", WTERMSIG(end))));
-  if (WIFEXITED(end) && WEXITSTATUS(end) == kNoRepositoryCode) failure.SetPayload(kNoRepositoryPayload, {});
-  return failure;
+  const auto failure = [&command](const std::string& what, const char* payload) {
+    absl::Status status = absl::InternalError(absl::StrCat("restic ", command, what));
+    if (payload != nullptr) status.SetPayload(payload, {});
+    return status;
+  };
+  if (SteadyTime() > deadline)
+    return failure(" was stopped after " + absl::FormatDuration(kLongestResticRun), kInterruptedPayload);
+  if (!WIFEXITED(end))
+    return failure(absl::StrCat(" was killed by signal ", WTERMSIG(end)), kInterruptedPayload);
+  const int code = WEXITSTATUS(end);
+  if (code == kCrashedCode || code == kSignalledCode) return failure(" was interrupted", kInterruptedPayload);
+  return failure(" has failed", code == kNoRepositoryCode ? kNoRepositoryPayload : nullptr);
 }
 
 }  // namespace
@@ -140,6 +147,9 @@ absl::StatusOr<Restic> Restic::FromEnvironment(const std::atomic<bool>& stop) {
         "s3:https://s3.example.com/BUCKET/cairn");
   }
   MakePathsAbsolute(variables);
+  // From version 0.18 on, restic would list only the snapshots of that host. The copies have the host
+  // "cairn".
+  variables.erase("RESTIC_HOST");
   // Without a terminal, restic then prints its progress once a minute.
   if (isatty(STDERR_FILENO) == 0) variables.try_emplace("RESTIC_PROGRESS_FPS", "0.0167");
   std::vector<std::string> environment;
@@ -182,7 +192,9 @@ absl::Status Restic::RunWithMessages(const std::vector<std::string>& arguments, 
   text = absl::StrReplaceAll(absl::StripAsciiWhitespace(text), {{"\n", " "}});
   if (text.empty()) return status;
   absl::Status failure(status.code(), absl::StrCat(status.message(), ": ", text));
-  if (status.GetPayload(kNoRepositoryPayload).has_value()) failure.SetPayload(kNoRepositoryPayload, {});
+  for (const char* payload : {kNoRepositoryPayload, kInterruptedPayload}) {
+    if (status.GetPayload(payload).has_value()) failure.SetPayload(payload, {});
+  }
   return failure;
 }
 
@@ -200,6 +212,10 @@ absl::Status Restic::Run(const std::string& folder, const std::vector<std::strin
   if (absl::IsNotFound(pid.status()))
     return absl::NotFoundError("restic is not installed: install it, for example with apt install restic");
   return pid.ok() ? AwaitRestic(*pid, arguments.front(), stop_, while_waiting) : pid.status();
+}
+
+bool Restic::WasInterrupted(const absl::Status& failure) {
+  return failure.GetPayload(kInterruptedPayload).has_value();
 }
 
 bool Restic::SeemsAbsent(const absl::Status& failure) const {

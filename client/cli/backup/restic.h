@@ -39,6 +39,9 @@ class Restic {
   // from a share that is not mounted, so it never suffices for `restic init`.
   bool SeemsAbsent(const absl::Status& failure) const;
 
+  // True if restic was killed or has crashed. Such a failure says nothing about the repository.
+  static bool WasInterrupted(const absl::Status& failure);
+
  private:
   Restic(std::string repository, std::vector<std::string> environment, const std::atomic<bool>& stop)
       : repository_(std::move(repository)), environment_(std::move(environment)), stop_(stop) {}

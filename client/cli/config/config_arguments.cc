@@ -185,7 +185,7 @@ int FailPublication(Session& session, const PublicationArguments& arguments, con
   if (!response.ok()) return code;                  // that release is no longer kept
   if (response->diff().to() == *base) return code;  // The draft has changed, and not the release.
   if (session.json()) {
-    session.err() << Json{{"diff", ToJson(response->diff())}}.dump() << '\n';
+    session.err() << JsonLine({{"diff", ToJson(response->diff())}});
     return code;
   }
   session.err() << "release " << *base << " → " << response->diff().to() << '\n';

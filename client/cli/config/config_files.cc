@@ -80,7 +80,12 @@ int Import(Session& session, const ImportArguments& arguments) {
         absl::InvalidArgumentError("--search-paths needs a folder: leave it out for a file"));
   const PublicationArguments& publication = arguments.edit.publication;
   const absl::StatusOr<FileFormat> format = ChosenFormat(arguments.format, arguments.file);
-  if (!format.ok()) return session.FailUsage(format.status());
+  if (!format.ok()) {
+    return session.FailUsage(absl::InvalidArgumentError(
+        absl::StrCat(format.status().message(),
+                     ". To store a whole file as one item, such as TOML, run: cairn config set "
+                     "NAMESPACE KEY --file FILE")));
+  }
   const absl::StatusOr<std::string> text = ReadInput(session, arguments.file, kFileBytes);
   if (!text.ok()) return session.FailUsage(text.status());
   absl::StatusOr<ConfigItems> read =

@@ -39,7 +39,7 @@ int FailRebase(Session& session, v1::RebaseDraftRequest request, const absl::Sta
   const auto trial = ConfigClient(session.client()).RebaseDraft(request);
   if (!trial.ok() || !HasConflicts(trial->conflicts())) return code;
   if (session.json()) {
-    session.err() << Json{{"conflicts", ToJson(trial->conflicts())}}.dump() << '\n';
+    session.err() << JsonLine({{"conflicts", ToJson(trial->conflicts())}});
     return code;
   }
   PrintConflicts(session.err(), trial->conflicts(), session.colours() && session.progress() != nullptr);

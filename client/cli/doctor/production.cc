@@ -38,11 +38,17 @@ Lacks LacksOfMembers(const ClusterFacts& facts) {
 }
 
 Lacks LacksOfMetrics(const ClusterFacts& facts, const PrometheusFacts& prometheus) {
-  std::vector<std::string> names;
+  std::vector<std::string> names, filtered;
   for (const MemberFacts& each : facts.members) {
     if (!prometheus.scraped_members.contains(each.member.id())) names.push_back(NameOf(each.member));
+    if (!prometheus.members_with_own_metrics.contains(each.member.id()))
+      filtered.push_back(NameOf(each.member));
   }
-  if (names.empty()) return {};
+  if (names.empty() && filtered.empty()) return {};
+  if (names.empty()) {
+    return Lack("Prometheus drops the metrics cairn_* of " + absl::StrJoin(filtered, ", "),
+                "keep them in the job's metric_relabel_configs, because many alerts need them");
+  }
   return Lack(
       "Prometheus has no metrics of " + absl::StrJoin(names, ", "),
       "scrape each member in a job whose name contains cairn; Prometheus' page /targets shows its errors");
@@ -55,7 +61,12 @@ Lacks LacksOfAlerts(const PrometheusFacts& prometheus) {
     return Lack("Prometheus does not evaluate " + absl::StrJoin(names, ", "),
                 "list share/cairn/monitoring/alerts.yaml in its rule_files, and reload it");
   }
-  if (!prometheus.lacks_alertmanager) return {};
+  if (!prometheus.alertmanagers.ok()) {
+    return Lack(absl::StrCat("cannot ask Prometheus for its Alertmanagers: ",
+                             prometheus.alertmanagers.status().message()),
+                "let its /api/v1/alertmanagers through, or test an alert yourself and add --skip alerts");
+  }
+  if (*prometheus.alertmanagers > 0) return {};
   return Lack("Prometheus knows no Alertmanager, so its alerts reach nobody",
               "add alerting.alertmanagers to its settings");
 }

@@ -15,9 +15,10 @@
 namespace cairn::client {
 
 struct PrometheusFacts {
-  std::set<uint64_t> scraped_members;  // in the jobs that the shipped alerts select
-  std::set<std::string> alerts;        // the loaded ones, without those that fail to evaluate
-  bool lacks_alertmanager = false;
+  std::set<uint64_t> scraped_members;           // in the jobs that the shipped alerts select
+  std::set<uint64_t> members_with_own_metrics;  // those of them whose metrics cairn_* are kept
+  std::set<std::string> alerts;                 // the loaded ones, without those that fail to evaluate
+  absl::StatusOr<size_t> alertmanagers;
 };
 
 absl::StatusOr<PrometheusFacts> AskPrometheus(const server::CheckUrl& url, absl::Duration timeout);

@@ -1,10 +1,13 @@
 """`cairn doctor --production`, and what it rests on. tests/packages follows the whole recipe."""
 
 import pytest
+import yaml
 from harness import Cluster, prometheus, wait_until
+from harness.api import SOURCE_ROOT
 from harness.auth import AuthCluster, ask_http
 from harness.backups import Backup
 from harness.logins import SECONDS, Cairn, client_of, own_settings, set_up
+from harness.mock_prometheus import MockPrometheus
 from harness.secret_keys import new_key, write_keys
 from harness.tls import TlsCluster
 
@@ -35,6 +38,30 @@ def test_a_new_cluster_on_one_machine_lacks_every_step(server, cli):
         assert cairn("doctor", "--production", "--skip", ",".join(STEPS)).count("not checked") == len(STEPS)
         assert "HTTP 404" in lacks(cairn, f"--prometheus=http://{cluster.endpoints[0]}")["alerts"]
         assert "hidden" not in cairn("doctor", "--production", "--prometheus=me:hidden@host", code=2)
+
+
+def test_what_prometheus_does_not_show_is_missing(server, cli):
+    alerts = yaml.safe_load((SOURCE_ROOT / "deploy/helm/cairn/monitoring/alerts.yaml").read_text())["groups"]
+    rules = [{"name": rule.get("alert")} for group in alerts for rule in group["rules"]]
+    with Cluster(server, members=1) as cluster, MockPrometheus() as mock:
+        cairn = client_of(cli, cluster)
+        page = prometheus.parse(ask_http(cluster.endpoints[0], "GET", "/metrics")[2])
+        assert page["cairn_alarms"], "the doctor relies on this metric"
+        series = {"result": [{"metric": dict(labels)} for labels in page["etcd_server_id"]]}
+        scraped = '/api/v1/query?query=etcd_server_id{job=~".*cairn.*"}'
+        own_metrics, managers = f"{scraped} and on (job,instance) cairn_alarms", "/api/v1/alertmanagers"
+        mock.pages = {
+            scraped: series,
+            own_metrics: series,
+            "/api/v1/rules?type=alert&exclude_alerts=true": {"groups": [{"rules": rules}]},
+            managers: {"activeAlertmanagers": [{}]},
+        }
+        assert not {"metrics", "alerts"} & set(lacks(cairn, f"--prometheus={mock.url}"))
+        mock.pages[own_metrics] = {"result": []}
+        del mock.pages[managers]
+        found = lacks(cairn, f"--prometheus={mock.url}")
+        assert "drops the metrics cairn_*" in found["metrics"]
+        assert "HTTP 503" in found["alerts"]
 
 
 def test_logins_count_once_they_are_closed_and_an_unseen_step_is_missing(server, cli, tmp_path):

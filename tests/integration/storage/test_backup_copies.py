@@ -222,6 +222,21 @@ def test_a_storage_that_stops_answering_is_not_called_damaged(cairn, backup, tmp
     assert not has_damage(cairn)
 
 
+@pytest.mark.parametrize("end", ["kill -9 $$", "exit 130"])
+def test_a_restic_that_is_killed_while_it_reads_back_is_no_damage(cairn, backup, tmp_path, end):
+    killed = cairn.using(PATH=wrap_restic(tmp_path, end, command="dump"))
+    assert "may not restore" in killed("backup", "copy", backup.folder, code=1)
+    assert not has_damage(cairn) and not list(backup.folder.glob("damaged-*"))
+
+
+def test_the_variable_for_the_host_hides_no_copy(cairn, backup, tmp_path):
+    like_version_18 = 'exec $RESTIC "$@" ${RESTIC_HOST:+--host $RESTIC_HOST}'
+    copier = cairn.using(RESTIC_HOST="db1", PATH=wrap_restic(tmp_path, like_version_18, command="snapshots"))
+    for _ in range(2):
+        backup.catch_up()
+        assert "no longer has" not in copier("backup", "copy", backup.folder)
+
+
 def test_the_reason_of_a_retry_is_shown_while_restic_runs(cairn, backup, tmp_path):
     path = wrap_restic(tmp_path, "echo 'retrying: connection refused' >&2\nexec sleep 60", "snapshots")
     command = [*cairn.command, "backup", "copy", backup.folder]
