@@ -10,4 +10,4 @@ foreach(path ${library_tests})
   set_tests_properties(${name} PROPERTIES LABELS libraries COST 100 # They are long, so they start early.
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
-set_property(TEST library_platform_days library_real_prometheus APPEND PROPERTY LABELS packages)
+set_property(TEST library_feature_flags library_platform_days library_real_prometheus APPEND PROPERTY LABELS packages)

@@ -1,4 +1,4 @@
-"""The commands of docs/rollouts.md and docs/git.md run as they stand."""
+"""The commands of the pages on rollouts, git and troubleshooting run as they stand."""
 
 import contextlib
 import os
@@ -11,7 +11,7 @@ from harness.api import SOURCE_ROOT
 from harness.pages import contains, read_steps
 
 
-@pytest.mark.parametrize("page", ["rollouts.md", "git.md"])
+@pytest.mark.parametrize("page", ["rollouts.md", "git.md", "not-listed.md", "not-arrived.md"])
 def test_every_command_prints_what_the_page_shows(cli, cluster, tmp_path, page):
     (tmp_path / "cairn").symlink_to(pathlib.Path(cli).resolve())
     variables = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "CAIRN_ENDPOINTS": ",".join(cluster.endpoints)}
