@@ -101,6 +101,7 @@ void NameLookups::Work(Shared& shared) {
     Shared::Waiting next = std::move(shared.waiting.front());
     shared.waiting.pop_front();
     if (next.lookup->given_up) continue;
+    next.lookup->waited = std::chrono::steady_clock::now() - next.lookup->asked_at;
     next.lookup->begun = true;
     lock.unlock();
     boost::system::error_code failed;

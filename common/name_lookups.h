@@ -10,6 +10,7 @@
 #define CAIRN_COMMON_NAME_LOOKUPS_H_
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -32,6 +33,8 @@ class NameLookups {
 
   // One that was asked for.
   struct Lookup {
+    const std::chrono::steady_clock::time_point asked_at = std::chrono::steady_clock::now();
+    std::atomic<std::chrono::nanoseconds> waited{};  // for a thread; set before `begun`
     std::atomic<bool> begun = false;
     std::atomic<bool> ended = false;
     std::atomic<bool> given_up = false;  // by who asked: if it has not begun it never does

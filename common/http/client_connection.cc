@@ -44,8 +44,24 @@ void ClientConnection::StartClock(absl::Duration limit) {
   is_late_ = false;
   running_limit_ = limit;
   clock_lifetime_.Restart();
-  clock_.expires_after(absl::ToChronoNanoseconds(limit));
-  clock_.async_wait(clock_lifetime_.Guard([this](const error_code&) { Cancel(); }));
+  WaitForClock(absl::ToChronoNanoseconds(limit));
+}
+
+void ClientConnection::WaitForClock(std::chrono::nanoseconds time) {
+  clock_.expires_after(time);
+  clock_.async_wait(clock_lifetime_.Guard([this](const error_code&) {
+    TakeWaitOfLookup();
+    excused_.count() > 0 ? WaitForClock(std::exchange(excused_, {})) : Cancel();
+  }));
+}
+
+void ClientConnection::TakeWaitOfLookup() {
+  if (excuses_queued_lookups_ && lookup_ != nullptr) excused_ += lookup_->waited.exchange({});
+}
+
+// A lookup that has begun since the cancellation still has its wait.
+bool ClientConnection::lookup_was_queued() const {
+  return is_late_ && lookup_ != nullptr && (!lookup_->begun || lookup_->waited.load().count() > 0);
 }
 
 void ClientConnection::Cancel() {
@@ -117,6 +133,7 @@ awaitable<std::vector<ClientConnection::Endpoint>> ClientConnection::Resolve(
   const Lifetime waiting;
   looked_up_ = url.host;
   if (!is_late_) {
+    TakeWaitOfLookup();
     lookup_ = names_.Begin(url.host, std::to_string(url.port),
                            waiting.Guard([&](error_code failed, const server::NameLookups::Found& found) {
                              error = failed ? failed : asio::error::no_data;
@@ -183,6 +200,7 @@ awaitable<bool> ClientConnection::OpenTunnel(const Route& route, const server::C
 
 awaitable<bool> ClientConnection::StartTls(const Route& route) {
   if (hooks_.on_tls) hooks_.on_tls();
+  if (is_late_) co_return Fail(Step::kTls, {});
   tls_ = std::make_unique<asio::ssl::stream<asio::ip::tcp::socket&>>(socket_, *route.tls);
   SSL* const native = tls_->native_handle();
   const server::Url named{route.tls_name.empty() ? route.url.host : route.tls_name};

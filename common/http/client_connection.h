@@ -9,6 +9,7 @@
 #ifndef CAIRN_COMMON_HTTP_CLIENT_CONNECTION_H_
 #define CAIRN_COMMON_HTTP_CLIENT_CONNECTION_H_
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -81,6 +82,10 @@ class ClientConnection {
 
   void set_hooks(Hooks hooks) { hooks_ = std::move(hooks); }
 
+  // The time limit then grows by the time that a lookup has waited for a thread. It does not grow for a
+  // lookup that has not begun within the limit.
+  void ExcuseQueuedLookups() { excuses_queued_lookups_ = true; }
+
   // Call it again after a redirect. `route` must outlive the call.
   Async<bool> Open(const Route& route);
   // Reads at most `body_limit` bytes of body. With 0, it stops after the head.
@@ -99,11 +104,15 @@ class ClientConnection {
   // These describe the last call that has failed.
   const Failure& failure() const { return failure_; }
   bool is_late() const { return is_late_; }
+  // With ExcuseQueuedLookups(): true if the time ran out before the lookup had a thread.
+  bool lookup_was_queued() const;
   std::string Problem() const;
   // Null if no name was looked up.
   const server::NameLookups::Lookup* lookup() const { return lookup_.get(); }
 
  private:
+  void WaitForClock(std::chrono::nanoseconds time);
+  void TakeWaitOfLookup();
   // Returns false.
   bool Fail(Step step, const boost::system::error_code& error, const std::string& cause = "");
   Async<std::vector<Endpoint>> Resolve(const server::Url& url, std::optional<absl::Duration> own_limit);
@@ -125,6 +134,8 @@ class ClientConnection {
   std::string looked_up_;
   Failure failure_;
   bool is_late_ = false;
+  bool excuses_queued_lookups_ = false;
+  std::chrono::nanoseconds excused_{};  // not yet added to the clock
   Lifetime clock_lifetime_;
 };
 

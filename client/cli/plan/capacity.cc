@@ -22,7 +22,11 @@ double FilesForSilentZone(const RegistrySize& size) {
   // Each failure is checked by its own member and by a second one, and siblings are asked too.
   constexpr double kRunsOfFailure = 3;
   const double silent = size.checked / size.members / 3;
-  return silent * kRunsOfFailure * std::min(kDefaultTimeoutS / size.check_interval_s, 1.0);
+  const double of_checks = silent * kRunsOfFailure * std::min(kDefaultTimeoutS / size.check_interval_s, 1.0);
+  // Checks use three quarters of what the reserve leaves (common/descriptors.h). All clients may be at one
+  // member.
+  constexpr double kReserve = 1024;
+  return size.checked == 0 ? 0 : (of_checks + size.clients + size.config_clients) * 4 / 3 + kReserve;
 }
 
 double CapacityModel::Resource::Of(const Amounts& amounts, double members) const {

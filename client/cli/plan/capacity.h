@@ -33,7 +33,7 @@ struct RegistrySize {
   double check_interval_s = 10;
 };
 
-// The further open files that one member needs while a third of the checked instances is silent.
+// The limit on open files that a member needs while a third of the checked instances is silent.
 double FilesForSilentZone(const RegistrySize& size);
 
 // How clients know what has changed.

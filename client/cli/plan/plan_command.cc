@@ -53,7 +53,7 @@ int Plan(Session& session, const CapacityArguments& arguments) {
     if (!time.ok()) return session.FailUsage(time.status());
     *seconds = absl::ToDoubleSeconds(*time);
   }
-  const auto files = static_cast<int64_t>(std::ceil(FilesForSilentZone(size)));
+  const auto files = static_cast<int64_t>(std::ceil(FilesForSilentZone(size) / 1000) * 1000);
   size.members += arguments.observers;  // An observer stores and applies as much as a follower.
   const absl::StatusOr<CapacityModel> model = CapacityModel::Parse(kMeasuredModel);
   if (!model.ok()) return session.Fail(model.status());
@@ -90,8 +90,8 @@ int Plan(Session& session, const CapacityArguments& arguments) {
       "plan for twice as much.\n",
       arguments.size.members, observers, kMeasuredOn, kMeasuredCpuError * 100);
   if (files > 0) {
-    session.out() << "If a third of the checked instances falls silent, each member needs about " << files
-                  << " open files beside those of its clients.\n";
+    session.out() << "Allow each member " << files
+                  << " open files, for the day when a third of the checks waits for a timeout of 5s.\n";
   }
   return kExitOk;
 }

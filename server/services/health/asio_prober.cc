@@ -21,7 +21,7 @@ constexpr int kExtrasPerTick = 64;
 constexpr int kWeightOfTls = 4;
 constexpr size_t kBytesOfRun = 6 << 10;
 constexpr size_t kBytesOfTls = 96 << 10;
-constexpr std::chrono::milliseconds kPauseWithoutDescriptors(100);
+constexpr std::chrono::milliseconds kPauseAfterRefusal(100);
 // Clients must have time to take the descriptors that were given back.
 constexpr std::chrono::seconds kPauseForClients(2);
 
@@ -66,19 +66,20 @@ AsioProber::~AsioProber() {
 void AsioProber::Probe(std::shared_ptr<const ProbeTarget> target, Done done) {
   asio::post(io_, [this, waiting = Waiting{std::move(target), std::move(done), Clock::now()}]() mutable {
     Lane& lane = LaneOf(*waiting.target);
-    Enqueue(std::move(waiting));
+    const std::string& service = waiting.target->service;
+    lane.Add(service, std::move(waiting));
     FillPlaces(lane);
   });
+}
+
+CheckDelay AsioProber::LongestWait() const {
+  const Clock::time_point now = Clock::now();
+  return {absl::FromChrono(now - std::min(now, oldest_since_.load())), oldest_shortage_};
 }
 
 asio::ssl::context& AsioProber::Tls(bool verifies) {
   std::optional<asio::ssl::context>& tls = tls_[verifies];
   return tls.has_value() ? *tls : tls.emplace(ClientTls(verifies));
-}
-
-void AsioProber::Enqueue(Waiting waiting) {
-  const ProbeTarget& target = *waiting.target;
-  LaneOf(target).Add(target.service, std::move(waiting));
 }
 
 void AsioProber::FillPlaces(Lane& lane) {
@@ -89,21 +90,28 @@ void AsioProber::FillPlaces(Lane& lane) {
 void AsioProber::Start(Waiting waiting, bool is_extra) {
   const ProbeTarget& target = *waiting.target;
   if (target.expires_in_queue && absl::FromChrono(Clock::now() - waiting.since) >= target.timeout) {
-    LaneOf(target).End(target.service);
+    LaneOf(target).End(target.service, /*had_place=*/!is_extra);
     results_.emplace_back(std::move(waiting.done), ProbeResult()).second.ran = false;
     return;
   }
   auto owned = std::make_unique<Run>(std::move(waiting), io_, names_);
   Run& run = *owned;
+  run.connection.ExcuseQueuedLookups();
   ++running_;
   CountBorrowedDescriptors(1);
   if (is_extra) {
     run.among_extras = extras_.insert(extras_.end(), &run);
     Charge(run, kBytesOfRun);
     const auto on_socket = [this, &run](int descriptor) {
-      if (static_cast<size_t>(descriptor) >= DescriptorsForBorrowers()) Recall(run, kPauseWithoutDescriptors);
+      if (static_cast<size_t>(descriptor) >= DescriptorsForBorrowers())
+        Recall(run, Shortage::kDescriptors, kPauseAfterRefusal);
     };
-    run.connection.set_hooks({on_socket, [this, &run] { Charge(run, kBytesOfRun + kBytesOfTls); }});
+    const auto on_tls = [this, &run] {
+      if (bytes_of_extras_ >= limits_.bytes_of_extras)
+        return Recall(run, Shortage::kMemory, kPauseAfterRefusal);
+      Charge(run, kBytesOfRun + kBytesOfTls);
+    };
+    run.connection.set_hooks({on_socket, on_tls});
   }
   asio::co_spawn(io_, RunProbe(context_, target, run.connection),
                  [this, owned = std::move(owned)](const std::exception_ptr& failed, ProbeResult result) {
@@ -115,17 +123,17 @@ void AsioProber::Start(Waiting waiting, bool is_extra) {
 void AsioProber::OnEnded(Run& run, ProbeResult result) {
   const ProbeTarget& target = *run.waiting.target;
   Lane& lane = LaneOf(target);
-  lane.End(target.service);
+  lane.End(target.service, /*had_place=*/!run.among_extras.has_value());
   --running_;
   Charge(run, 0);
   CountBorrowedDescriptors(-1);
   if (run.among_extras.has_value()) extras_.erase(*run.among_extras);
   if (run.is_recalled) {
-    Enqueue(std::move(run.waiting));
+    lane.AddFirst(target.service, std::move(run.waiting));
   } else {
     result.waited = absl::FromChrono(run.began - run.waiting.since);
     result.took = absl::FromChrono(Clock::now() - run.began);
-    result.timed_out = result.took >= target.timeout;
+    result.timed_out = run.connection.is_late();
     if (result.ran && shortage_.at >= run.waiting.since) result.shortage = shortage_.of;
     results_.emplace_back(std::move(run.waiting.done), std::move(result));
   }
@@ -137,10 +145,10 @@ void AsioProber::Charge(Run& run, size_t bytes) {
   bytes_of_extras_ += bytes - std::exchange(run.bytes, bytes);
 }
 
-void AsioProber::Recall(Run& run, Clock::duration pause) {
+void AsioProber::Recall(Run& run, Shortage shortage, Clock::duration pause) {
   run.is_recalled = true;
   run.connection.Cancel();
-  shortage_ = {Shortage::kDescriptors, Clock::now()};
+  shortage_ = {shortage, Clock::now()};
   extras_pause_until_ = std::max(extras_pause_until_, Clock::now() + pause);
 }
 
@@ -155,11 +163,27 @@ void AsioProber::TickIfNeeded() {
 void AsioProber::Tick() {
   ticks_ = false;
   size_t to_give_back = TakeDescriptorsToGiveBack();
-  for (auto newest = extras_.rbegin(); newest != extras_.rend() && to_give_back > 0; ++newest, --to_give_back)
-    Recall(**newest, kPauseForClients);
+  for (auto newest = extras_.rbegin(); newest != extras_.rend() && to_give_back > 0; ++newest) {
+    if ((*newest)->is_recalled) continue;
+    Recall(**newest, Shortage::kDescriptors, kPauseForClients);
+    --to_give_back;
+  }
   StartExtras();
   HandOverResults();
+  PublishOldest();
   TickIfNeeded();
+}
+
+void AsioProber::PublishOldest() {
+  constexpr std::chrono::milliseconds kEvery(500);  // Thousands of services may be waiting.
+  const bool has_waiting = answering_.has_waiting() || silent_.has_waiting();
+  if (has_waiting && Clock::now() - published_at_ < kEvery) return;
+  published_at_ = Clock::now();
+  Clock::time_point oldest = Clock::time_point::max();
+  for (const Lane* lane : {&answering_, &silent_})
+    lane->VisitNext([&oldest](const Waiting& next) { oldest = std::min(oldest, next.since); });
+  oldest_since_ = oldest;
+  oldest_shortage_ = shortage_.at >= oldest ? shortage_.of : Shortage::kProcessor;
 }
 
 void AsioProber::StartExtras() {

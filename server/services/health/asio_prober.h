@@ -12,6 +12,7 @@
 #ifndef CAIRN_SERVER_SERVICES_HEALTH_ASIO_PROBER_H_
 #define CAIRN_SERVER_SERVICES_HEALTH_ASIO_PROBER_H_
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <list>
@@ -51,6 +52,7 @@ class AsioProber final : public Prober {
   AsioProber& operator=(const AsioProber&) = delete;
 
   void Probe(std::shared_ptr<const ProbeTarget> target, absl::AnyInvocable<void(ProbeResult)> done) override;
+  CheckDelay LongestWait() const override;
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -65,17 +67,17 @@ class AsioProber final : public Prober {
 
   // On the prober's thread.
   Lane& LaneOf(const ProbeTarget& target) { return target.is_silent ? silent_ : answering_; }
-  void Enqueue(Waiting waiting);
   void FillPlaces(Lane& lane);
   void Start(Waiting waiting, bool is_extra);
   void OnEnded(Run& run, ProbeResult result);
   void Charge(Run& run, size_t bytes);
   // Cancels an extra, and starts no other for a while. It then waits in its queue again.
-  void Recall(Run& run, Clock::duration pause);
+  void Recall(Run& run, Shortage shortage, Clock::duration pause);
   void TickIfNeeded();
   void Tick();
   void StartExtras();
   void HandOverResults();
+  void PublishOldest();
   // Makes the context on first use, because the trusted authorities take megabytes of memory.
   boost::asio::ssl::context& Tls(bool verifies);
 
@@ -83,6 +85,10 @@ class AsioProber final : public Prober {
   const ProberLimits limits_;
   const ProbeContext context_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // the core loop's thread
+
+  // The prober's thread writes these for LongestWait().
+  std::atomic<Clock::time_point> oldest_since_ = Clock::time_point::max();
+  std::atomic<Shortage> oldest_shortage_ = Shortage::kProcessor;
 
   // The prober's thread.
   std::optional<boost::asio::ssl::context> tls_[2];  // by `verifies`
@@ -97,6 +103,7 @@ class AsioProber final : public Prober {
   } shortage_;  // the last one that kept an extra from running
   std::vector<std::pair<Done, ProbeResult>> results_;
   size_t running_ = 0;
+  Clock::time_point published_at_;
   bool ticks_ = false;
 
   boost::asio::io_context io_{1};

@@ -1,4 +1,5 @@
-// How far a member is behind with its checks: the longest delay of a run in the last 10 to 20 seconds.
+// How far a member is behind with its checks: the longest delay of the runs that have ended in the last 10 to
+// 20 seconds.
 //
 // Thread safety: none.
 #ifndef CAIRN_SERVER_SERVICES_HEALTH_CHECK_BACKLOG_H_
@@ -11,11 +12,6 @@
 #include "server/services/health/prober.h"
 
 namespace cairn::server {
-
-struct CheckDelay {
-  absl::Duration time;
-  Shortage shortage = Shortage::kProcessor;
-};
 
 class CheckBacklog {
  public:

@@ -42,7 +42,7 @@ void AddCheckFindings(const std::string& member_name, raft::NodeId member, const
   }
   if (stats.behind.time > kFarBehind) {
     warn("checks",
-         absl::StrCat(" starts its ", stats.checks, " health checks up to ",
+         absl::StrCat(" starts some of its ", stats.checks, " health checks up to ",
                       absl::ToInt64Seconds(stats.behind.time),
                       " s late, so dead instances stay listed longer"),
          RemedyFor(stats.behind.shortage));

@@ -287,9 +287,12 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
                              absl::Duration began, ProbeResult result) {
   running->under_way = false;
   const absl::Duration now = kernel_.loop().Now();
-  const absl::Duration due = running->skipped_since.value_or(running->due);
-  backlog_.Add(now, {(result.ran ? began + result.waited : now) - due, result.shortage});
-  running->skipped_since = result.ran ? std::nullopt : std::optional(due);
+  // A helper that gives no answer is no sign of a shortage here.
+  if (running->doubt.helper) {
+    running->skipped.reset();
+  } else {
+    NoteDelay(*running, result.ran ? began + result.waited : now, result);
+  }
   if (result.unreachable()) running->silent_at = now - result.took / 2;
   if (result.ran)
     ++(result.state == cairn::v1::INSTANCE_STATE_PASSING   ? counted_.passing
@@ -301,6 +304,12 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
   Schedule(key, running, std::max(absl::Floor(next, step) - now, absl::ZeroDuration()));
   if (result.ran) return Decide(key, running, std::move(result));
   UnreachableChecks::OnResult(result, running->doubt);
+}
+
+void HealthService::NoteDelay(Running& running, absl::Duration until, const ProbeResult& result) {
+  const Running::Skipped delay = running.skipped.value_or(Running::Skipped{running.due, result.shortage});
+  backlog_.Add(kernel_.loop().Now(), {until - delay.since, delay.shortage});
+  running.skipped = result.ran ? std::nullopt : std::optional(delay);
 }
 
 void HealthService::Decide(const std::string& key, const std::shared_ptr<Running>& running,
@@ -467,7 +476,8 @@ HealthCheckStats HealthService::stats() const {
   stats.epoch = plan_.epoch();
   stats.members = static_cast<size_t>(plan_.member_ids_size());
   stats.instances = watched_.size();
-  stats.behind = backlog_.Longest(kernel_.loop().Now());
+  stats.behind =
+      std::ranges::max(backlog_.Longest(kernel_.loop().Now()), prober_.LongestWait(), {}, &CheckDelay::time);
   for (const auto& [key, watched] : watched_) {
     stats.checks += watched.checks.size();
     for (const auto& [id, running] : watched.checks)
@@ -490,7 +500,7 @@ void HealthService::AddMetrics(MetricFamilies* out) const {
   out->Gauge("cairn_health_checks_under_way", "Runs of checks that have begun or wait for their turn.",
              now.under_way);
   out->Gauge("cairn_health_checks_behind_seconds",
-             "The longest time that a check had to wait for its start, in the last 10 to 20 seconds.",
+             "The longest wait of a check for its start, among those that wait or have just run.",
              absl::ToDoubleSeconds(now.behind.time));
   const std::string runs = "cairn_health_check_runs_total";
   const std::string help = "Runs of checks, by outcome.";

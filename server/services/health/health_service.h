@@ -123,6 +123,7 @@ class HealthService final : private RegistryService::Observer,
   void Run(const std::string& key, const std::shared_ptr<Running>& running);
   void OnResult(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration began,
                 ProbeResult result);
+  void NoteDelay(Running& running, absl::Duration until, const ProbeResult& result);
   void Decide(const std::string& key, const std::shared_ptr<Running>& running, ProbeResult result) override;
   void Report(const Watched& watched, const std::shared_ptr<Running>& running,
               absl::Duration siblings_follow) override;

@@ -38,7 +38,7 @@ ProbeResult FailureOf(const ClientConnection& connection, const std::string& hos
   namespace errc = boost::system::errc;
   using Step = ClientConnection::Step;
   const ClientConnection::Failure& failure = connection.failure();
-  if (failure.step == Step::kResolve && connection.lookup() != nullptr && !connection.lookup()->begun) {
+  if (failure.step == Step::kResolve && connection.lookup_was_queued()) {
     return NotRun(Shortage::kNameLookups,
                   absl::StrCat("too many names are looked up at once: ", host, " had to wait"));
   }

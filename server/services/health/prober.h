@@ -29,6 +29,11 @@ struct ProbeTarget {
 // What a member lacks when its checks begin late.
 enum class Shortage : uint8_t { kProcessor, kDescriptors, kMemory, kNameLookups };
 
+struct CheckDelay {
+  absl::Duration time;
+  Shortage shortage = Shortage::kProcessor;
+};
+
 struct ProbeResult {
   cairn::v1::InstanceState state = cairn::v1::INSTANCE_STATE_CRITICAL;  // PASSING, WARNING, CRITICAL
   std::string note;                                                     // what was answered, in one line
@@ -47,10 +52,12 @@ struct ProbeResult {
 class Prober {
  public:
   virtual ~Prober() = default;
-  // Calls `done` once, in a later turn, with a result within the target's timeout of its beginning; never
-  // once the prober has been destroyed.
+  // Calls `done` once, in a later turn, and never after the prober's end. The target's timeout counts
+  // from the run's beginning, without any wait for a thread that looks up names.
   virtual void Probe(std::shared_ptr<const ProbeTarget> target,
                      absl::AnyInvocable<void(ProbeResult)> done) = 0;
+  // Of the runs that have not begun yet.
+  virtual CheckDelay LongestWait() const { return {}; }
 };
 
 }  // namespace cairn::server

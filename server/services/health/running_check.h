@@ -49,8 +49,11 @@ struct RunningCheck {
   std::string note;
   bool port_closed = false;  // in the run that `decided` comes from
   absl::Duration due;        // when the next run is meant to begin
-  std::optional<absl::Duration>
-      skipped_since;  // when the first of the last runs was due, if none of them ran
+  struct Skipped {
+    absl::Duration since;  // when the first of them was due
+    Shortage shortage;
+  };
+  std::optional<Skipped> skipped;  // the last runs, if this member could not do them
   bool under_way = false;
   bool proposing = false;
   std::unique_ptr<Timer> timer;

@@ -29,32 +29,44 @@ class ServiceTurns {
     if (service.waiting.size() == 1) Enqueue(service);
   }
 
+  // For a check that has had its turn already.
+  void AddFirst(const std::string& name, Check check) {
+    Service& service = services_[name];
+    service.waiting.push_front(std::move(check));
+    if (service.waiting.size() == 1) Enqueue(service);
+  }
+
   bool has_waiting() const { return !queue_.empty(); }
+  // Visits the next check of each service.
+  template <typename Visit>
+  void VisitNext(const Visit& visit) const {
+    for (const auto& [rank, service] : queue_) visit(service->waiting.front());
+  }
 
   // Returns the check that may start now. The caller must pass its service to End() later.
   std::optional<Check> TakeNext() {
     if (queue_.empty()) return std::nullopt;
-    if (running_ >= places_ + (queue_.begin()->second->running == 0 ? places_ / 4 : 0)) return std::nullopt;
+    if (taken_ >= places_ + (queue_.begin()->second->running == 0 ? places_ / 4 : 0)) return std::nullopt;
+    ++taken_;
     return TakeWithoutPlace();
   }
 
-  // The same, although all places may be taken. A check must be waiting.
+  // The same for a check that leaves the places to others. A check must be waiting.
   Check TakeWithoutPlace() {
     Service& service = *queue_.begin()->second;
     queue_.erase(queue_.begin());
     Check check = std::move(service.waiting.front());
     service.waiting.pop_front();
     ++service.running;
-    ++running_;
     Enqueue(service);
     return check;
   }
 
-  void End(const std::string& name) {
+  void End(const std::string& name, bool had_place = true) {
     Service& service = services_.at(name);
     queue_.erase({service.running, service.turn});
     --service.running;
-    --running_;
+    if (had_place) --taken_;
     Enqueue(service);
     if (service.running == 0 && service.waiting.empty()) services_.erase(name);
   }
@@ -72,7 +84,7 @@ class ServiceTurns {
   }
 
   const size_t places_;
-  size_t running_ = 0;
+  size_t taken_ = 0;  // of the places
   uint64_t turns_ = 0;
   std::map<std::string, Service> services_;
   std::map<std::pair<size_t, uint64_t>, Service*> queue_;  // those that wait, by `running` and `turn`

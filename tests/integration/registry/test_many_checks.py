@@ -17,16 +17,15 @@ SILENT = 1500
 @pytest.fixture
 def black_hole():
     """The port of a listener whose full queue drops the packets of further connections."""
-    with socket.create_server(("127.0.0.1", 0), backlog=0) as listener:
-        with socket.create_connection(listener.getsockname()):
-            yield listener.getsockname()[1]
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as listener, socket.create_connection(listener.getsockname()):
+        yield listener.getsockname()[1]
 
 
-def register_silent(cluster, port, timeout_ms):
+def register_silent(cluster, port, timeout_ms, services=50):
     check = {"id": "open", "tcp": {}, "port": port, "interval_ms": timeout_ms, "timeout_ms": timeout_ms}
     for first in range(0, SILENT, 500):
         instances = [
-            {"service": f"s{number % 50}", "id": str(number), "address": "127.0.0.1", "checks": [check]}
+            {"service": f"s{number % services}", "id": str(number), "address": "127.0.0.1", "checks": [check]}
             for number in range(first, first + 500)
         ]
         cluster.root.Registry.Register(instances=instances)
@@ -67,6 +66,19 @@ def test_clients_get_the_descriptors_of_checks(server, black_hole):
         assert metric(member, "cairn_health_reports_total") == 0, "a check that gave way has not failed"
 
 
+def test_other_services_are_checked_while_silent_ones_take_all_descriptors(server, black_hole):
+    with AuthCluster(server) as cluster, socket.create_server(("127.0.0.1", 0)) as live:
+        member = cluster.members[0]
+        limit_files(member, 2024)
+        register_silent(cluster, black_hole, 60_000, services=1)
+        wait_until(lambda: metric(member, "cairn_health_checks_behind_seconds") > 2, PATIENCE_SECONDS, "the queue")
+        check = {"id": "open", "tcp": {}, "port": live.getsockname()[1], "interval_ms": 1000}
+        instance = {"service": "live", "id": "1", "address": "127.0.0.1", "checks": [check]}
+        cluster.root.Registry.Register(instances=[instance])
+        wait_until(lambda: metric(member, "cairn_health_check_runs_total") >= 2, PATIENCE_SECONDS, "two runs")
+        assert metric(member, "cairn_health_reports_total") == 1, "they came before the first timeout"
+
+
 def test_a_member_says_how_far_it_is_behind(server, cli, black_hole):
     with AuthCluster(server) as cluster:
         member = cluster.members[0]
@@ -74,5 +86,5 @@ def test_a_member_says_how_far_it_is_behind(server, cli, black_hole):
         register_silent(cluster, black_hole, 3000)
         wait_until(lambda: metric(member, "cairn_health_checks_behind_seconds") > 6, 60, "the delay", every=0.2)
         report = Cairn(cli, "--endpoints", member.endpoint)("doctor", code=None)
-        assert "starts its 1500 health checks up to" in report
+        assert "starts some of its 1500 health checks up to" in report
         assert "raise its limit on open files" in report

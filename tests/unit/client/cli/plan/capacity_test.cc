@@ -134,7 +134,7 @@ TEST_F(PlanTest, ChecksNeedProcessorsAndOpenFiles) {
   const Json slow = RunJson(plan("30000", "10s")), quick = RunJson(plan("30000", "1s"));
   EXPECT_GT(quick["watches"]["cpu_cores"], 5 * slow["watches"]["cpu_cores"].get<double>());
   ASSERT_EQ(Run(plan("30000", "10s")), kExitOk) << err_;
-  EXPECT_THAT(out_, HasSubstr("about " + slow["open_files_for_checks"].dump() + " open files"));
+  EXPECT_THAT(out_, HasSubstr("each member " + slow["open_files_for_checks"].dump() + " open files"));
   EXPECT_EQ(Run(plan("30001", "10s")), kExitUsage);
 }
 

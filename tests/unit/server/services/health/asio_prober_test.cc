@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -12,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "boost/asio/co_spawn.hpp"
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/tcp.hpp"
 #include "boost/asio/read_until.hpp"
@@ -332,6 +334,43 @@ TEST_F(AsioProberTest, WithoutADescriptorACheckSaysNothingOfItsInstance) {
   const ProbeResult result = Probe(target);
   EXPECT_FALSE(result.ran);
   EXPECT_EQ(result.shortage, Shortage::kDescriptors);
+}
+
+TEST_F(AsioProberTest, HandshakesOfExtrasStayWithinTheMemory) {
+  std::atomic<int> hellos = 0;
+  TestServer silent([&hellos](tcp::socket& socket) {
+    std::array<char, 1> byte{};
+    boost::system::error_code closed;
+    hellos += static_cast<int>(socket.read_some(boost::asio::buffer(byte), closed));
+  });
+  AsioProber prober(loop_, targets_, {.places = 1, .bytes_of_extras = 150 << 10});
+  const auto target = Target(silent.port(), absl::Hours(1));
+  target->check.mutable_http()->set_tls(true);
+  target->check.mutable_http()->set_tls_skip_verify(true);
+  for (int i = 0; i < 50; ++i) prober.Probe(target, [](const ProbeResult&) { FAIL() << "it has an hour"; });
+  while (prober.LongestWait().shortage != Shortage::kMemory || hellos < 2) std::this_thread::yield();
+  EXPECT_LE(hellos, 3);
+}
+
+TEST(CheckConnectionTest, TheWaitForALookupThreadIsNoTimeout) {
+  TestServer server([](tcp::socket&) {});
+  boost::asio::io_context io;
+  std::atomic<bool> first_has_begun = false;
+  // The first lookup takes the only thread for half of the limit. Each further one takes another 0.6 limits.
+  NameLookups names(
+      io, 1, [&](const std::string&, const std::string& port, boost::system::error_code& failed) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(first_has_begun.exchange(true) ? 1200 : 1000));
+        return NameLookups::AskTheSystem("127.0.0.1", port, failed);
+      });
+  names.Begin("first", "1", [](const boost::system::error_code&, const NameLookups::Found&) {});
+  ClientConnection connection(io.get_executor(), names, absl::Seconds(2));
+  connection.ExcuseQueuedLookups();
+  const ClientConnection::Route route{.url = {"second", server.port()}};
+  std::optional<bool> is_open;
+  boost::asio::co_spawn(io, connection.Open(route),
+                        [&](const std::exception_ptr&, bool open) { is_open = open; });
+  while (!is_open.has_value()) io.run_one();
+  EXPECT_TRUE(*is_open) << connection.Problem();
 }
 
 TEST_F(AsioProberTest, ARunThatNobodyNeedsAnyMoreIsDropped) {
