@@ -34,8 +34,8 @@ constexpr size_t kMostMessageBytes = 600;
 // From version 0.17 on, restic exits with this code if there is no repository.
 constexpr int kNoRepositoryCode = 10;
 constexpr const char* kNoRepositoryPayload = "cairn/no-repository";
-// restic exits with these after a crash, such as for lack of memory, and after a signal that it handles.
-constexpr int kCrashedCode = 2;
+// restic exits with this code after a signal that it handles. A crash is different: damaged data can cause
+// it.
 constexpr int kSignalledCode = 130;
 constexpr const char* kInterruptedPayload = "cairn/interrupted";
 
@@ -131,7 +131,7 @@ absl::Status AwaitRestic(pid_t pid, const std::string& command, const std::atomi
   if (!WIFEXITED(end))
     return failure(absl::StrCat(" was killed by signal ", WTERMSIG(end)), kInterruptedPayload);
   const int code = WEXITSTATUS(end);
-  if (code == kCrashedCode || code == kSignalledCode) return failure(" was interrupted", kInterruptedPayload);
+  if (code == kSignalledCode) return failure(" was interrupted", kInterruptedPayload);
   return failure(" has failed", code == kNoRepositoryCode ? kNoRepositoryPayload : nullptr);
 }
 

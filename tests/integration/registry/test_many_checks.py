@@ -17,8 +17,8 @@ SILENT = 1500
 @pytest.fixture
 def black_hole():
     """The port of a listener whose full queue drops the packets of further connections."""
-    with socket.create_server(("127.0.0.1", 0), backlog=0) as listener, socket.create_connection(listener.getsockname()):
-        yield listener.getsockname()[1]
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
+        yield full.getsockname()[1]
 
 
 def register_silent(cluster, port, timeout_ms, services=50):
