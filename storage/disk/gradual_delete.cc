@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <memory>
@@ -21,6 +23,8 @@ namespace {
 
 constexpr off_t kStepBytes = 1 << 20;
 constexpr std::chrono::milliseconds kBetweenSteps{5};
+// Each waiting file also holds a descriptor, so a large disk needs a bound too.
+constexpr uint64_t kLargestBacklog = uint64_t{4} << 30;
 
 std::atomic<uint64_t> coming_back{0};
 
@@ -33,7 +37,10 @@ void GiveSpaceBack(const FileDescriptor& file, off_t bytes) {
     if (ftruncate(file.get(), left) != 0) break;
     coming_back -= static_cast<uint64_t>(bytes - left);
     bytes = left;
-    std::this_thread::sleep_for(kBetweenSteps);
+    struct statvfs volume{};
+    const bool hurries = fstatvfs(file.get(), &volume) == 0 &&
+                         DeletionMustHurry(coming_back, uint64_t{volume.f_bavail} * volume.f_frsize);
+    if (!hurries) std::this_thread::sleep_for(kBetweenSteps);
   }
   coming_back -= static_cast<uint64_t>(bytes);
 }
@@ -74,6 +81,10 @@ int DeleteGradually(const char* path) {
 }
 
 uint64_t SpaceComingBack() { return coming_back; }
+
+bool DeletionMustHurry(uint64_t backlog_bytes, uint64_t free_bytes) {
+  return backlog_bytes > std::min(kLargestBacklog, free_bytes / 4);
+}
 
 rocksdb::Env* DefaultEnv() {
   static rocksdb::Env* const env = rocksdb::NewCompositeEnv(std::make_shared<GradualFileSystem>()).release();

@@ -68,5 +68,14 @@ TEST_F(GradualDeleteTest, SaysWhyAFileCannotBeDeleted) {
   EXPECT_FALSE(DefaultEnv()->DeleteFile(path_).ok());
 }
 
+TEST(DeletionPaceTest, HurriesOnlyIfTheBacklogThreatensTheDiskOrTheDescriptors) {
+  constexpr uint64_t kMiB = 1 << 20;
+  constexpr uint64_t kGiB = 1 << 30;
+  EXPECT_FALSE(DeletionMustHurry(32 * kMiB, 400 * kMiB));
+  EXPECT_FALSE(DeletionMustHurry(2 * kGiB, 10 * kGiB));
+  EXPECT_TRUE(DeletionMustHurry(101 * kMiB, 400 * kMiB));
+  EXPECT_TRUE(DeletionMustHurry(5 * kGiB, 1000 * kGiB));
+}
+
 }  // namespace
 }  // namespace cairn::storage
