@@ -42,7 +42,7 @@ include(CairnPrecompiled)
 include(CairnUnits)
 include(CairnTargets)
 
-# The order is the order of dependence: a folder links only what stands above it (docs/architecture.md).
+# The order is the order of dependence: a folder links only what stands above it (docs/internals/architecture.md).
 add_subdirectory(proto)
 add_subdirectory(common)
 if(CAIRN_PROGRAMS)

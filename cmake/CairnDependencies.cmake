@@ -1,4 +1,4 @@
-# Finds every outside library, and lists all missing ones in one error. docs/hacking.md says what each one is for.
+# Finds every outside library, and lists all missing ones in one error. docs/internals/hacking.md says what each one is for.
 
 set(cairn_missing)
 

@@ -1,4 +1,4 @@
-# cairn agent: the services of one machine. docs/agent.md explains the settings; `cairn agent --check` reads the
+# cairn agent: the services of one machine. docs/reference/agent.md explains the settings; `cairn agent --check` reads the
 # file and says what is wrong with it. The members to talk to: CAIRN_ENDPOINTS or --endpoints.
 
 # Where programs of this machine ask: loopback only; `none` for no endpoint.
@@ -10,7 +10,7 @@ snapshot-dir: /var/lib/cairn-agent
 # Answers DNS queries about the watched services.
 # dns: 127.0.0.1:8600
 
-# Without a cluster, agents find each other's services by gossip (docs/gossip.md).
+# Without a cluster, agents find each other's services by gossip (docs/guides/gossip.md).
 # cluster: none
 # gossip:
 #   key-file: /etc/cairn/gossip.key
@@ -66,7 +66,7 @@ watch:
 #     # check-timeout: 10s
 #     # reload-timeout: 30s
 
-# Answers Consul's clients on this host, in place of Consul's agent (docs/consul.md).
+# Answers Consul's clients on this host, in place of Consul's agent (docs/protocols/consul.md).
 # consul:
 #   listen: 127.0.0.1:8500
 #   # default-token-file: /etc/cairn/web.token  # for requests without a token

@@ -42,9 +42,9 @@ initial-cluster: default=http://127.0.0.1:2380
 # Or let the hosts cairn-0.example.com to cairn-2.example.com found, join and rejoin by themselves.
 # member-set-size: 3
 # member-set-domain: example.com
-# For one run on a restored data directory: all members of the set join this cluster (docs/member-sets.md).
+# For one run on a restored data directory: all members of the set join this cluster (docs/operation/member-sets.md).
 # member-set-take-over: false
-# Join the set as an observer, under a name like cairn-observer-0 (docs/observers.md).
+# Join the set as an observer, under a name like cairn-observer-0 (docs/operation/observers.md).
 # member-set-observer: false
 # Learners that the cluster may have, up to 8. Observers do not count.
 # max-learners: 1
@@ -149,7 +149,7 @@ log-format: text
 # warning-unary-request-duration: 300ms
 
 # --- Security ---
-# docs/security.md explains these settings. `cairn cert init` and `cairn cert issue` make the files.
+# docs/operation/production.md explains these settings. `cairn cert init` and `cairn cert issue` make the files.
 # true allows addresses that other machines can reach without TLS or without a login.
 insecure-listen: false
 # true: client ports without TLS refuse everybody while authentication is off.
@@ -194,12 +194,12 @@ insecure-listen: false
 # bcrypt-cost: 10
 # The keys for secrets in configurations: one a line, from openssl rand -base64 32. All members need the same file.
 # secret-key-file:
-# The token with which this member asks for the keys of an issuer that has --send-token (docs/issuers.md).
+# The token with which this member asks for the keys of an issuer that has --send-token (docs/operation/issuers.md).
 # issuer-token-file:
 # The certificate that this member shows to an issuer that asks for one, and its key.
 # issuer-cert-file:
 # issuer-key-file:
-# The Prometheus that rollouts may query (docs/rollout-metrics.md), its authorities, and its Authorization header.
+# The Prometheus that rollouts may query (docs/reference/rollouts.md), its authorities, and its Authorization header.
 # prometheus-url:
 # prometheus-ca-file:
 # prometheus-authorization-file:

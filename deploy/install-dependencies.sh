@@ -82,7 +82,7 @@ Nothing was installed. cairn builds on Debian 12 and 13. On any system with Dock
   docker compose -f deploy/compose.yaml up -d --build
   docker compose -f deploy/compose.yaml exec cairn-0 cairn doctor
 
-docs/installation.md, "Systems", has the other ways.
+docs/reference/installation.md, "Systems", has the other ways.
 TEXT
   exit 1
 }

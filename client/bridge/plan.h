@@ -1,4 +1,4 @@
-// Turns two lists into the writes of one direction. docs/bridge.md has the same rules.
+// Turns two lists into the writes of one direction. docs/reference/bridge.md has the same rules.
 //
 // Thread safety: pure functions. All that they keep between calls is in the caller's Memory.
 #ifndef CAIRN_CLIENT_BRIDGE_PLAN_H_

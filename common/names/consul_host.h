@@ -1,4 +1,4 @@
-// What agents and members tell each other about a host's life in Consul's API (docs/consul.md).
+// What agents and members tell each other about a host's life in Consul's API (docs/reference/consul.md).
 #ifndef CAIRN_COMMON_NAMES_CONSUL_HOST_H_
 #define CAIRN_COMMON_NAMES_CONSUL_HOST_H_
 

@@ -1,4 +1,4 @@
-// The registry's limits, all of them. docs/registry.md lists them for users: change both.
+// The registry's limits, all of them. docs/reference/limits.md lists them for users: change both.
 #ifndef CAIRN_COMMON_NAMES_LIMITS_H_
 #define CAIRN_COMMON_NAMES_LIMITS_H_
 

@@ -1,7 +1,7 @@
 # Member n2 of a cluster of five, all on one machine; it works on while two of them are down.
 #   cairnd --config-file=deploy/five-members/n2.yaml     (one process a file; data goes to ./data/n2)
 # On machines of their own: put each member's address in place of 127.0.0.1, the same ports 2379 and 2380
-# everywhere if you like, and set up TLS as docs/security.md describes. Settings not named here keep the
+# everywhere if you like, and set up TLS as docs/operation/production.md describes. Settings not named here keep the
 # defaults of deploy/cairnd.yaml.
 name: n2
 data-dir: data/n2

@@ -1,7 +1,7 @@
 # Member n3 of a cluster of three, all on one machine; it works on while one of them is down.
 #   cairnd --config-file=deploy/three-members/n3.yaml     (one process a file; data goes to ./data/n3)
 # On machines of their own: put each member's address in place of 127.0.0.1, the same ports 2379 and 2380
-# everywhere if you like, and set up TLS as docs/security.md describes. Settings not named here keep the
+# everywhere if you like, and set up TLS as docs/operation/production.md describes. Settings not named here keep the
 # defaults of deploy/cairnd.yaml.
 name: n3
 data-dir: data/n3

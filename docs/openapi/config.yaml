@@ -1088,7 +1088,7 @@ components:
         literalDots: {type: array, items: {type: integer, format: uint32}, description: "The dots of `key` that belong to a name and do not nest, as ascending byte offsets. Exports use them. A cluster below feature level 3 does not store them."}
         release: {type: string, format: uint64, description: "The release of `from` in which the item became as it is."}
         from: {type: string, description: "The namespace it comes from; only in effective configurations, and there empty when it is the one asked for."}
-        secret: {type: boolean, description: "True: the item is a secret. In a request, an item without this field is a secret if its key is one (docs/secrets.md). Needs feature level 10."}
+        secret: {type: boolean, description: "True: the item is a secret. In a request, an item without this field is a secret if its key is one (docs/guides/secrets.md). Needs feature level 10."}
         withheld: {type: boolean, description: "The item is a secret, and this answer leaves out its value."}
         ciphertext: {type: string, format: byte, description: "Only members store this field. No answer has it."}
     ConfigParent:
@@ -1654,7 +1654,7 @@ components:
       properties:
         steps: {type: array, items: {$ref: '#/components/schemas/RolloutStep'}, description: "A step also selects whom those before it select. 1 to 32."}
         guard: {$ref: '#/components/schemas/RolloutGuard'}
-        bakeS: {type: integer, minimum: 0, description: "Not 0: each step ends by itself after this time, up to 7 days. docs/rollouts.md lists the steps and limits that it implies."}
+        bakeS: {type: integer, minimum: 0, description: "Not 0: each step ends by itself after this time, up to 7 days. docs/guides/rollouts.md lists the steps and limits that it implies."}
         deadlineS: {type: integer, minimum: 0, description: "A step that has not ended after this time aborts the rollout. Not set = three bakes and ten minutes."}
         repair: {type: boolean, description: "The release ends an outage: it completes at once, unless most clients are healthy. Needs `bakeS`."}
         requiresRestart: {type: boolean, description: "If all canaries need a restart, the step waits until one has restarted. Needs `bakeS`."}

@@ -1,4 +1,4 @@
-// Applies the limits of one user at this member. docs/quotas.md describes them.
+// Applies the limits of one user at this member. docs/reference/quotas.md describes them.
 //
 // If the limits only report, each check counts an excess and then passes.
 //

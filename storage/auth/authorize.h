@@ -2,7 +2,7 @@
 // command.
 //
 // The decision never depends on whether a key exists, so a refusal reveals nothing.
-// These rules decide what Apply writes, so a change needs a feature level (docs/hacking.md).
+// These rules decide what Apply writes, so a change needs a feature level (docs/internals/hacking.md).
 //
 // Thread safety: as AuthTable.
 #ifndef CAIRN_STORAGE_AUTH_AUTHORIZE_H_

@@ -1,6 +1,6 @@
 // The merged grants of some roles.
 //
-// These rules decide what Apply writes, so a change needs a feature level (docs/hacking.md).
+// These rules decide what Apply writes, so a change needs a feature level (docs/internals/hacking.md).
 //
 // Thread safety: a value type.
 #ifndef CAIRN_STORAGE_AUTH_GRANT_SET_H_

@@ -1,7 +1,7 @@
 // The rights that a request needs, read from the request itself. An API therefore cannot name the wrong
 // right.
 //
-// These rules decide what Apply writes, so a change needs a feature level (docs/hacking.md).
+// These rules decide what Apply writes, so a change needs a feature level (docs/internals/hacking.md).
 //
 // Thread safety: free functions.
 #ifndef CAIRN_STORAGE_AUTH_NEEDS_H_

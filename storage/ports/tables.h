@@ -103,7 +103,7 @@ class TableTxn : public TableReader {
   virtual Revision revision() const = 0;
   // Gives the changes so far their own revision, if there are any. Only the rules of a command may call it.
   virtual void EndRevision() = 0;
-  // The cluster's feature level. Every change of a rule depends on it (docs/hacking.md).
+  // The cluster's feature level. Every change of a rule depends on it (docs/internals/hacking.md).
   virtual Level level() const = 0;
 
   // A lease of the store's own: its id is negative, no client can name it. It ends by expiry (then the rules

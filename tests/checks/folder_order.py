@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Checks every include of the product against folders.toml, and the graph in docs/architecture.md too.
+"""Checks every include of the product against folders.toml, and the graph in docs/internals/architecture.md too.
 
 usage: folder_order.py           prints each violation and exits with 1 if there is any
-       folder_order.py --draw    writes the graph into docs/architecture.md
+       folder_order.py --draw    writes the graph into docs/internals/architecture.md
 """
 
 import graphlib
@@ -14,7 +14,7 @@ import tomllib
 from check_tree import includes, tracked
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGE = ROOT / "docs/architecture.md"
+PAGE = ROOT / "docs/internals/architecture.md"
 PRODUCT = ("common", "proto", "raft", "storage", "server", "client")
 OURS = (*PRODUCT, "tests", "benchmarks")
 GRAPH = re.compile(r"(?<=<!-- tests/checks/folder_order.py --draw -->\n```mermaid\n).*?```", re.S)
@@ -92,7 +92,7 @@ def main(arguments):
     if arguments:
         PAGE.write_text(GRAPH.sub(graph, PAGE.read_text()))
     if GRAPH.findall(PAGE.read_text()) != [graph]:
-        violations.append("docs/architecture.md shows another graph: run tests/checks/folder_order.py --draw")
+        violations.append("docs/internals/architecture.md shows another graph: run tests/checks/folder_order.py --draw")
     for violation in violations:
         print(violation)
     return 1 if violations else 0

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Checks that each link in the manual leads to a file and a heading, and that the index lists every page."""
+"""Checks the manual's links and index, and each page that a message, a comment or a test names."""
 
 import functools
 import pathlib
@@ -9,7 +9,11 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 INDEX = ROOT / "docs/README.md"
-ALERTS = ROOT / "deploy/helm/cairn/monitoring/alerts.yaml"
+
+
+def git(*arguments):
+    done = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False)
+    return done.stdout.splitlines()
 
 
 def prose(page):
@@ -25,16 +29,16 @@ def anchors(page):
 
 def links():
     """Yields the file that has a link, the link, and the file and the anchor that it leads to."""
-    listed = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.md"]
-    names = subprocess.run(listed, cwd=ROOT, capture_output=True, text=True, check=False).stdout.splitlines()
+    names = git("ls-files", "--cached", "--others", "--exclude-standard", "*.md")
     for page in {ROOT / name for name in names} | set(ROOT.glob("docs/**/*.md")):
         text = re.sub(r"`[^`\n]*`", "", prose(page)) if page.exists() else ""
         for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", text):
             path, _, anchor = link.partition("#")
             yield page, link, (page.parent / path).resolve() if path else page, anchor
-    for link in re.findall(r"runbook_url: (\S+)", ALERTS.read_text()):
+    for found in git("grep", "-I", "--only-matching", "-P", r"(?<![/\w])docs/[a-z/-]+\.md(#[a-z0-9-]+)?"):
+        name, _, link = found.rpartition(":")
         path, _, anchor = link.partition("#")
-        yield ALERTS, link, ROOT / path, anchor
+        yield ROOT / name, link, ROOT / path, anchor
 
 
 def main():

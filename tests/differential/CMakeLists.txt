@@ -1,4 +1,4 @@
-# Compares every answer of cairn with etcd's on random operations (docs/hacking.md).
+# Compares every answer of cairn with etcd's on random operations (docs/internals/hacking.md).
 set(ETCD ${CMAKE_BINARY_DIR}/reference/etcd)
 add_test(NAME differential_reference COMMAND ${PROJECT_SOURCE_DIR}/tests/reference/build.py ${CMAKE_BINARY_DIR}/reference)
 set_tests_properties(differential_reference PROPERTIES FIXTURES_SETUP reference LABELS differential COST 400)

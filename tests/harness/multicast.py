@@ -1,4 +1,4 @@
-"""Machines on one bridge, without a multicast route. They are set up as docs/finding-members.md says."""
+"""Machines on one bridge, without a multicast route. They are set up as docs/reference/members.md says."""
 
 import json
 import subprocess

@@ -15,7 +15,7 @@ from .waiting import wait_until
 needs_prometheus = pytest.mark.skipif(shutil.which("prometheus") is None, reason="this test needs prometheus")
 
 SPRING_METRICS, GO_METRICS, FURTHER_METRICS = re.findall(
-    r"```yaml\n(.*?)```", (SOURCE_ROOT / "docs/rollout-metrics.md").read_text(), re.DOTALL
+    r"```yaml\n(.*?)```", (SOURCE_ROOT / "docs/guides/rollout-metrics.md").read_text(), re.DOTALL
 )
 
 

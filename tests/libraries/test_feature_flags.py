@@ -1,4 +1,4 @@
-"""Follows docs/feature-flags.md with OpenFeature's flagd providers for Python and Node."""
+"""Follows docs/guides/feature-flags.md with OpenFeature's flagd providers for Python and Node."""
 
 import contextlib
 import json
@@ -19,7 +19,7 @@ from harness.time_limit import untimed
 from projects import run
 
 FLAGS, SECONDS = "acme/prod/flags", 60
-INSTALL, START, CHANGE, SWITCH_BACK = read_steps((SOURCE_ROOT / "docs/feature-flags.md").read_text())
+INSTALL, START, CHANGE, SWITCH_BACK = read_steps((SOURCE_ROOT / "docs/guides/feature-flags.md").read_text())
 GOOD = {"state": "ENABLED", "variants": {"on": True}, "defaultVariant": "on"}
 
 

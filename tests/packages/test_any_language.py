@@ -1,4 +1,4 @@
-"""docs/any-language.md runs as printed, with grpcurl, buf, protoc, Maven and the Java example."""
+"""docs/guides/any-language.md runs as printed, with grpcurl, buf, protoc, Maven and the Java example."""
 
 import contextlib
 import os
@@ -20,7 +20,7 @@ from harness.pages import contains, read_steps  # noqa: E402
 from harness.time_limit import untimed  # noqa: E402
 from harness.tls import TlsCluster  # noqa: E402
 
-PAGE = (SOURCE / "docs/any-language.md").read_text()
+PAGE = (SOURCE / "docs/guides/any-language.md").read_text()
 EXAMPLE = "client/examples/java"
 
 

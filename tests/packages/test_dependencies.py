@@ -101,7 +101,7 @@ def test_run_shows_another_system_one_way_that_works(tmp_path, release, kernel, 
     assert "apt-get" not in output
     commands = [line.strip() for line in output.splitlines() if line.startswith("  ")]
     assert commands
-    assert set(commands) <= set((SOURCE / "docs/installation.md").read_text().splitlines())
+    assert set(commands) <= set((SOURCE / "docs/operation/installation.md").read_text().splitlines())
 
 
 def test_another_system_with_the_libraries_goes_on(tmp_path):

@@ -1,4 +1,4 @@
-"""Follows docs/production.md as printed, with the archive, systemd, Prometheus, restic, an S3 server and a browser.
+"""Follows docs/operation/production.md as printed, with the archive, systemd, Prometheus, restic, S3 and a browser.
 
 Only scp is a stand-in. CAIRN_ARCHIVES names a folder with a finished archive. Without it, the test builds one.
 """
@@ -24,9 +24,10 @@ from harness.pages import contains, read_steps
 from harness.time_limit import untimed
 from machines import SECONDS, Machine, make_network
 
-ADDRESSES = {name: f"10.0.0.{i}" for i, name in enumerate(["m1", "m2", "m3", "backup", "monitor", "admin"], 1)}
+NAMES = ("m1", "m2", "m3", "backup", "monitor", "app", "admin")
+ADDRESSES = {name: f"10.0.0.{i}" for i, name in enumerate(NAMES, 1)}
 OWN_ADDRESS = "10.0.0.254"
-PAGE = (SOURCE / "docs/production.md").read_text()
+PAGE = (SOURCE / "docs/operation/production.md").read_text()
 STEPS = read_steps(PAGE.replace("YOUR-BUCKET", "bucket"), ADDRESSES)
 SCP = """#!/bin/bash
 target=${*: -1} && path=${target#*:} && path=${path:-/root}
@@ -82,16 +83,16 @@ def storage(weed, tmp_path):
 
 
 class Site:
-    """The six machines of the page."""
+    """The seven machines of the page."""
 
     def __init__(self, folder):
         self.machines = {name: Machine(folder / name, address) for name, address in ADDRESSES.items()}
         self.admin, self.backup = self.machines["admin"], self.machines["backup"]
 
-    def follow(self, *titles):
-        """Runs the sections whose titles begin like this."""
+    def follow(self, *titles, only=None):
+        """Runs the sections with these numbers or first words, on all machines or only on one."""
         for title in titles:
-            steps = [step for step in STEPS if step.section.startswith(str(title))]
+            steps = [step for step in STEPS if re.match(rf"{title}\b", step.section) and only in (None, step.machine)]
             assert steps, title
             for step in steps:
                 self._take(step)
@@ -105,6 +106,12 @@ class Site:
             wait_until(lambda: "the backup is up to date" in self.backup.shell(journal), SECONDS, "a backup", every=0.5)
         elif step.text == "wait for Prometheus":
             self.await_scrapes()
+        elif step.text == "lose m3":
+            lose = "systemctl kill -s KILL cairnd; systemctl disable --now cairnd"
+            self.machines["m3"].shell(f"{lose}; rm -rf /var/lib/private /var/lib/cairn /usr/local/etc/cairn")
+            self.follow(1, only="m3")
+        elif step.text == "set up m3":
+            self.follow(3, only="m3")
         else:
             self.follow(*step.text.removeprefix("steps ").split())
 
@@ -175,7 +182,7 @@ def test_the_recipe_survives_the_loss_of_all_machines(new_site, tmp_path):
         assert site.missing_steps() == ["logins", "metrics", "alerts", "backup", "copy"]
         site.follow(5)
         site.as_root(
-            "cairn put color green; printf hunter2 | cairn config set acme/prod/web password --secret --file -"
+            "cairn put color green; printf hunter2 | cairn config set acme/prod/db password --secret --file -"
         )
         log_in_with_a_browser(site, tmp_path / "browser")
         site.follow(6, 7)
@@ -187,11 +194,20 @@ def test_the_recipe_survives_the_loss_of_all_machines(new_site, tmp_path):
         as_backup = "set -a; source /usr/local/etc/cairn/backup.env; cairn put color red"
         assert "permission denied" in site.backup.shell(as_backup, code=1)
 
+        site.follow(10)
+        site.admin.shell("cp cairn-keys/certs/m3.crt lost.crt")
+        site.follow("Replace a member")
+        verify = "openssl verify -crl_check -CAfile cairn-keys/certs/ca.crt -CRLfile cairn-keys/certs/ca.crl lost.crt"
+        assert "revoked" in site.admin.shell(verify, code=2)
+        on_m3 = "cairn --endpoints https://10.0.0.3:2379"
+        assert "hunter2" in site.as_root(f"{on_m3} config get acme/prod/db password --reveal")
+        assert "10.0.0.6:8080" in site.as_root(f"{on_m3} service discover web --healthy")
+
     with new_site() as site:
         shutil.copytree(tmp_path / "safe", site.admin.root / "root/cairn-keys")
         site.follow("After the loss")
         assert "green" in site.as_root("cairn get color")
-        assert "hunter2" in site.as_root("cairn config get acme/prod/web password --reveal")
+        assert "hunter2" in site.as_root("cairn config get acme/prod/db password --reveal")
         log_in_with_a_browser(site, tmp_path / "new browser")
 
 

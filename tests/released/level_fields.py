@@ -90,7 +90,7 @@ WRITTEN_SINCE = {
     "cairn.internal.ZooKeeperNode": 9,
     "cairn.internal.ZooKeeperSession": 9,
 }
-RECIPE = 'See docs/hacking.md, "Changing what a log command does".'
+RECIPE = 'See docs/internals/hacking.md, "Changing what a log command does".'
 STRINGS = r'((?:"(?:[^"\\]|\\.)*"\s*)+)'
 
 

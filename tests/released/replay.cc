@@ -24,9 +24,10 @@ namespace cairn::released {
 namespace {
 
 absl::Status EffectChanged(const std::string& where, const std::string& details) {
-  return absl::DataLossError(absl::StrCat(where, ": the effect of a command has changed (", details,
-                                          "). Keep the old effect below a new feature level: see "
-                                          "docs/hacking.md, \"Changing what a log command does\"."));
+  return absl::DataLossError(
+      absl::StrCat(where, ": the effect of a command has changed (", details,
+                   "). Keep the old effect below a new feature level: see "
+                   "docs/internals/hacking.md, \"Changing what a log command does\"."));
 }
 
 // Returns the kinds of an entry's commands.

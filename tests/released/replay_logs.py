@@ -21,7 +21,9 @@ BUILD = pathlib.Path(os.environ.get("CAIRN_BUILD_DIR", programs.ROOT / "build"))
 REPLAY, RANDOM_LOG = BUILD / "replay", BUILD / "tests" / "random_log"
 CLUSTERS = ("three-stopped", "three-killed", "one-stopped", "one-killed")
 SECONDS_OF_FAULTS = 20
-NEXT_STEP = 'Keep the old effect below a new feature level: see docs/hacking.md, "Changing what a log command does".'
+NEXT_STEP = (
+    'Keep the old effect below a new feature level: see docs/internals/hacking.md, "Changing what a log command does".'
+)
 
 
 def temporary_folder():

@@ -182,7 +182,7 @@ LocalAnswer LocalApi::Metrics() const {
 LocalAnswer LocalApi::Members() const {
   if (gossip_ == nullptr) {
     return Refuse(absl::NotFoundError("this agent does not gossip"),
-                  "docs/gossip.md says how to turn that on");
+                  "docs/guides/gossip.md says how to turn that on");
   }
   Json json = gossip_->Report();
   json["members"] = gossip_->pool().Members();

@@ -1,5 +1,5 @@
-// Consul's API for the programs of this machine (docs/consul.md). It runs on a thread of its own, so that the
-// agent's other work delays neither a request nor the host's heartbeat.
+// Consul's API for the programs of this machine (docs/protocols/consul.md). It runs on a thread of its own,
+// so that the agent's other work delays neither a request nor the host's heartbeat.
 //
 // Thread safety: safe.
 #ifndef CAIRN_CLIENT_AGENT_CONSUL_CONSUL_LISTENER_H_

@@ -1,4 +1,4 @@
-// What the agent is to do: its YAML file. docs/agent.md describes it for those who write one.
+// What the agent is to do: its YAML file. docs/reference/agent.md describes it for those who write one.
 //
 // Thread safety: free functions.
 #ifndef CAIRN_CLIENT_AGENT_SETTINGS_AGENT_CONFIG_H_

@@ -1,4 +1,4 @@
-// The settings of an agent, as values. docs/agent.md describes the file that they come from.
+// The settings of an agent, as values. docs/reference/agent.md describes the file that they come from.
 //
 // Thread safety: value types.
 #ifndef CAIRN_CLIENT_AGENT_SHARED_SETTINGS_H_

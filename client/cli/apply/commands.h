@@ -1,4 +1,4 @@
-// The commands that keep a cluster and a folder alike. docs/git.md describes them.
+// The commands that keep a cluster and a folder alike. docs/guides/git.md describes them.
 #ifndef CAIRN_CLIENT_CLI_APPLY_COMMANDS_H_
 #define CAIRN_CLIENT_CLI_APPLY_COMMANDS_H_
 

@@ -1,4 +1,4 @@
-// What a folder declares. docs/apply-file.md describes its files.
+// What a folder declares. docs/reference/apply-file.md describes its files.
 //
 // Thread safety: values and free functions.
 #ifndef CAIRN_CLIENT_CLI_APPLY_FOLDER_H_

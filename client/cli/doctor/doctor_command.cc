@@ -418,7 +418,7 @@ void AddDoctorCommand(CLI::App& app, Action* action) {
   doctor->add_flag("--hash", arguments->hash, "Also compare the hash of all data between the members");
   CLI::Option* production = doctor->add_flag(
       "--production", arguments->production,
-      "Also fail for each missing step of docs/production.md, such as TLS, alerts or a backup");
+      "Also fail for each missing step of docs/operation/production.md, such as TLS, alerts or a backup");
   doctor->add_option("--prometheus", arguments->prometheus, "The Prometheus to ask about metrics and alerts")
       ->type_name("URL")
       ->needs(production);

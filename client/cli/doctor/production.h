@@ -1,5 +1,5 @@
-// `cairn doctor --production`: judges each step of docs/production.md. A step that cannot be seen counts as
-// missing.
+// `cairn doctor --production`: judges each step of docs/operation/production.md. A step that cannot be seen
+// counts as missing.
 //
 // Thread safety: a free function over values.
 #ifndef CAIRN_CLIENT_CLI_DOCTOR_PRODUCTION_H_

@@ -50,8 +50,8 @@ absl::StatusOr<Json> AskAgent(const server::Url& agent) {
   Json answer = Json::parse(http->body, nullptr, /*allow_exceptions=*/false);
   if (http->status == 200 && answer.is_object() && answer.contains("members") && answer.contains("ready"))
     return answer;
-  return absl::NotFoundError(
-      absl::StrCat(agent.HostPort(), " is no agent that gossips: docs/gossip.md says how to set one up"));
+  return absl::NotFoundError(absl::StrCat(
+      agent.HostPort(), " is no agent that gossips: docs/guides/gossip.md says how to set one up"));
 }
 
 std::string ServicesCell(std::vector<std::string> services) {

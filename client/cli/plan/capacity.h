@@ -1,4 +1,4 @@
-// What a registry and configurations of a certain size need: the linear model of docs/capacity.md, with
+// What a registry and configurations of a certain size need: the linear model of docs/internals/capacity-model.md, with
 // coefficients that benchmarks/capacity has measured.
 //
 // Thread safety: plain values.

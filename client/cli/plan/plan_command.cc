@@ -103,7 +103,7 @@ void AddPlanCommand(CLI::App& app, Action* action) {
   RegistrySize& size = arguments->size;
   CLI::App* command = app.add_subcommand("plan", "What a registry and configurations of a certain size need");
   command->footer(
-      "By the linear model of docs/capacity.md, with coefficients measured on real members; asks no "
+      "By the linear model of docs/internals/capacity-model.md, with coefficients measured on real members; asks no "
       "cluster.\n\n"
       "Examples:\n"
       "  cairn plan --services 2000 --clients 500 --rate 5 --members 3\n"

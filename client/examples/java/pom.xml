@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Run `cairn proto src/main/proto` first. docs/any-language.md explains this project. -->
+<!-- Run `cairn proto src/main/proto` first. docs/guides/any-language.md explains this project. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>example</groupId>

@@ -1,9 +1,9 @@
-# docs/kubernetes.md explains the chart.
+# docs/operation/kubernetes.md explains the chart.
 
 # 1, 3, 5 or 7. Change it with helm, not with kubectl scale.
 replicas: 3
 
-# Members without a vote, which add capacity for reads and watches (docs/observers.md).
+# Members without a vote, which add capacity for reads and watches (docs/operation/observers.md).
 observers:
   replicas: 0  # up to 8. Change it with helm.
   service: {}  # It has the fields of `service` below.
@@ -34,17 +34,17 @@ resources:
 tls:
   # generated: the chart makes certificates for ten years, and keeps them.
   # cert-manager: cert-manager issues and renews them.
-  # existing: you create the secrets that docs/kubernetes.md lists.
+  # existing: you create the secrets that docs/reference/members.md lists.
   source: generated
   extraHosts: []  # further names and IP addresses under which clients reach the members
 
 # A secret with root's password under the key `password`. Empty: the chart makes one, and keeps it.
 rootPasswordSecret: ""
 
-# A secret whose entry `keys` holds the keys for secrets in configurations (docs/secrets.md). Empty: there are none.
+# A secret whose entry `keys` holds the keys for secrets in configurations (docs/guides/secrets.md). Empty: there are none.
 secretKeySecret: ""
 
-# Gives the members a token with which they fetch Kubernetes' keys, so that pods can log in (docs/issuers.md).
+# Gives the members a token with which they fetch Kubernetes' keys, so that pods can log in (docs/operation/issuers.md).
 issuerToken: false
 
 # The client port 2379 always serves etcd's API, cairn's own, xDS and the console. `tls: false` sends logins in clear.
@@ -66,7 +66,7 @@ backup:
   size: 50Gi
   className: ""
   # A secret with restic's variables: RESTIC_REPOSITORY, RESTIC_PASSWORD, and the storage's credentials. With it, restic
-  # encrypts the backup and copies it to another site (docs/backup-copies.md).
+  # encrypts the backup and copies it to another site (docs/operation/backups.md).
   copySecret: ""
   # A secret with files for restic, such as a private authority or a key file. The copy and the restore find them in
   # /etc/restic. Name them in copySecret, for example as SSL_CERT_FILE=/etc/restic/ca.crt.

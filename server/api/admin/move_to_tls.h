@@ -1,4 +1,5 @@
-// What `cairn doctor` says about a move from plain connections to TLS. docs/security.md numbers the steps.
+// What `cairn doctor` says about a move from plain connections to TLS.
+// docs/operation/securing-a-running-cluster.md numbers the steps.
 //
 // Thread safety: a pure function over values.
 #ifndef CAIRN_SERVER_API_ADMIN_MOVE_TO_TLS_H_

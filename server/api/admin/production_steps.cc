@@ -54,7 +54,8 @@ std::vector<v1::Finding> JudgeProductionSteps(const ApiContext& context) {
   };
   return {
       ProductionStep("tls", self, LackOfTls(context.options, security),
-                     "use the settings of docs/production.md, or follow docs/securing-a-running-cluster.md"),
+                     "use the settings of docs/operation/production.md, or follow "
+                     "docs/operation/securing-a-running-cluster.md"),
       ProductionStep("logins", 0, LackOfLogins(security),
                      security.auth_enabled ? "run cairn auth close" : "run cairn auth setup"),
       ProductionStep("secret-key", self,

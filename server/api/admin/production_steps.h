@@ -1,4 +1,4 @@
-// Judges the steps of docs/production.md that a member can see, for `cairn doctor --production`.
+// Judges the steps of docs/operation/production.md that a member can see, for `cairn doctor --production`.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_API_ADMIN_PRODUCTION_STEPS_H_

@@ -52,7 +52,7 @@ void JudgeTlsExpiry(uint64_t member, const char* side, const wire::TlsStatus& tl
   const bool is_reported = !tls.expiring_authority.empty() && tls.authority_expiry == tls.certificate_expiry;
   if (tls.authority_expiry < now + kWarnBeforeExpiry && !is_reported) {
     judge_expiry("certificate authority", tls.authority_expiry,
-                 "replace the authority as docs/certificates.md describes");
+                 "replace the authority as docs/operation/certificates.md describes");
   }
   for (const wire::SeenCertificate& seen : tls.seen) {
     if (seen.expiry >= now + kWarnBeforeExpiry) break;

@@ -11,7 +11,7 @@
 namespace cairn::server {
 namespace {
 
-// The id of an event is REVISION/VERSION. docs/http.md describes the events.
+// The id of an event is REVISION/VERSION. docs/reference/http.md describes the events.
 absl::Status ResumeConfigWatch(const std::string& last_id, cairn::v1::WatchConfigRequest* watch) {
   if (last_id.empty()) return absl::OkStatus();
   const size_t slash = last_id.find('/');

@@ -1,4 +1,4 @@
-// Consul's key-value store, transactions and sessions (docs/consul.md lists the paths). A key is the key of
+// Consul's key-value store, transactions and sessions (docs/reference/consul.md lists the paths). A key is the key of
 // that name in etcd's API; what Consul knows beside it stands in storage/tables/consul.
 //
 // Thread safety: the core loop's thread.

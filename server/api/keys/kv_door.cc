@@ -67,7 +67,7 @@ std::shared_ptr<void> KvDoor::BeginWaiting(const Caller& caller) {
 
 void KvDoor::Get(const HttpRequest& request, HttpReply reply) {
   absl::StatusOr<KvRead> read = ParseKvRead(request);
-  if (!read.ok()) return reply(JsonError(read.status(), "docs/http.md describes what /kv takes"));
+  if (!read.ok()) return reply(JsonError(read.status(), "docs/reference/http.md describes what /kv takes"));
   if (!read->stale && kernel().role() == MemberRole::kLearner && read->kind != KvRead::Kind::kEvents) {
     return reply(AnswerOfError(ClientError::kNotSupportedForLearner));
   }

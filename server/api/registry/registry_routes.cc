@@ -8,7 +8,7 @@
 namespace cairn::server {
 namespace {
 
-// The id of an event is a revision. docs/http.md describes the events.
+// The id of an event is a revision. docs/reference/http.md describes the events.
 absl::Status ResumeRegistryWatch(const std::string& last_id, cairn::v1::WatchRequest* watch) {
   int64_t revision = 0;
   if (!absl::SimpleAtoi(last_id, &revision) || revision < 0) {

@@ -1,4 +1,4 @@
-// The API of Spring Cloud Config Server, on ports of its own. docs/spring-config.md describes it.
+// The API of Spring Cloud Config Server, on ports of its own. docs/protocols/spring-config.md describes it.
 #include "server/api/shared/protocol.h"
 
 #include <algorithm>

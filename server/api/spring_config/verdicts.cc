@@ -79,7 +79,7 @@ struct VerdictCall {
 void ServeVerdict(Config& config, const ConfigRequest& request, const std::string& body, HttpReply reply) {
   const absl::StatusOr<formats::Node> verdict = formats::ReadJson(body, formats::Source::kItem);
   if (const absl::Status status = verdict.ok() ? CheckVerdict(*verdict) : verdict.status(); !status.ok())
-    return reply(JsonError(status, "docs/spring-config.md lists the fields"));
+    return reply(JsonError(status, "docs/reference/spring-config.md lists the fields"));
   const Caller caller = reply.caller();
   const std::vector<SourceName> sources = SourcesOf(request);
   const auto call = std::make_shared<VerdictCall>(VerdictCall{std::move(reply), sources.size()});

@@ -1,4 +1,4 @@
-// The progress of an upgrade, as one member sees it (docs/operations.md).
+// The progress of an upgrade, as one member sees it (docs/operation/upgrades.md).
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_CORE_KERNEL_UPGRADES_H_

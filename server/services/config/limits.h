@@ -1,5 +1,5 @@
 // The limits of dynamic configuration at its doors; those of the rules: storage/tables/config/limits.h.
-// docs/configuration.md lists them for users: change both.
+// docs/reference/limits.md lists them for users: change both.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_LIMITS_H_
 #define CAIRN_SERVER_SERVICES_CONFIG_LIMITS_H_
 

@@ -1,4 +1,5 @@
-// The thresholds that decide how long a silent instance stays listed. docs/registry.md states the rules.
+// The thresholds that decide how long a silent instance stays listed. docs/reference/registry.md states the
+// rules.
 #ifndef CAIRN_SERVER_SERVICES_LISTING_LIMITS_H_
 #define CAIRN_SERVER_SERVICES_LISTING_LIMITS_H_
 

@@ -61,7 +61,7 @@ void HttpRouter::Serve(HttpRequest& request, HttpReply reply) const {
   if (found.methods == nullptr) {
     if (errors_ == Errors::kText) return reply(HttpResponse::Text(404, "404 page not found\n"));
     return reply(JsonError(absl::NotFoundError("there is nothing at " + request.path),
-                           "see docs/http.md for the paths that there are"));
+                           "see docs/protocols/http.md for the paths that there are"));
   }
   if (const Route* route = RouteOf(*found.methods, request.method)) {
     request.below = request.path.substr(found.below);

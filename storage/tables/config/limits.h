@@ -1,4 +1,4 @@
-// What the rules of dynamic configuration allow. docs/configuration.md lists the limits for users: change
+// What the rules of dynamic configuration allow. docs/reference/limits.md lists the limits for users: change
 // both.
 #ifndef CAIRN_STORAGE_TABLES_CONFIG_LIMITS_H_
 #define CAIRN_STORAGE_TABLES_CONFIG_LIMITS_H_

@@ -1,6 +1,6 @@
 // The two checks on a request: the ACLs of ZooKeeper's nodes, and the grants of cairn's roles.
 //
-// These rules decide what Apply writes, so a change needs a feature level (docs/hacking.md).
+// These rules decide what Apply writes, so a change needs a feature level (docs/internals/hacking.md).
 //
 // Thread safety: free functions.
 #ifndef CAIRN_STORAGE_TABLES_ZOOKEEPER_NODE_ACCESS_H_

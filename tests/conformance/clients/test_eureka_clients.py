@@ -1,4 +1,4 @@
-"""py-eureka-client and eureka-js-client against three members, and the program of docs/eureka.md."""
+"""py-eureka-client and eureka-js-client against three members, and the program of docs/protocols/eureka.md."""
 
 import contextlib
 import json
@@ -115,7 +115,7 @@ def test_the_node_client_follows_deltas_and_deregisters(cluster, programs):
 
 
 def test_the_program_of_the_page_prints_what_the_page_says(cluster, python):
-    page = (SOURCE_ROOT / "docs/eureka.md").read_text()
+    page = (SOURCE_ROOT / "docs/protocols/eureka.md").read_text()
     program, expected = (re.search(rf"```{kind}\n(.*?)```", page, re.DOTALL)[1] for kind in ("python", "text"))
     program = program.replace("127.0.0.1:8761", cluster.members[0].ports["eureka"])
     output = node.run([python, "-c", program], SOURCES, env=ENVIRONMENT)

@@ -119,16 +119,16 @@ def configuration(cairn, tmp_path_factory):
 
 
 def documented_file(cluster):
-    """The application.yml of docs/spring-config.md, with the first member's port."""
-    page = (SOURCE_ROOT / "docs" / "spring-config.md").read_text()
+    """The application.yml of docs/protocols/spring-config.md, with the first member's port."""
+    page = (SOURCE_ROOT / "docs/protocols/spring-config.md").read_text()
     (text,) = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
     assert "http://127.0.0.1:8888" in text
     return text.replace("http://127.0.0.1:8888", cluster.members[0].flag("listen-spring-config-urls"))
 
 
 def documented_eureka_property(cluster):
-    """The property of docs/eureka.md, with the login and the ports of the first two members."""
-    (text,) = re.findall(r"`(eureka\.client\.service-url\S+)`", (SOURCE_ROOT / "docs" / "eureka.md").read_text())
+    """The property of docs/protocols/eureka.md, with the login and the ports of the first two members."""
+    (text,) = re.findall(r"`(eureka\.client\.service-url\S+)`", (SOURCE_ROOT / "docs/protocols/eureka.md").read_text())
     for number, member in enumerate(cluster.members[:2], 1):
         url = member.flag("listen-eureka-urls").replace("//", f"//{':'.join(LOGIN)}@")
         text = text.replace(f"http://m{number}:8761", url)

@@ -4,7 +4,7 @@ import re
 
 # Later versions of Consul have these fields too.
 NEWER_FIELDS = {"Datacenter"}
-# docs/consul.md lists these, or they have no meaning: the agent's own metadata, hashes and made-up ids.
+# docs/reference/consul.md lists these, or they have no meaning: the agent's own metadata, hashes and made-up ids.
 OTHER_FIELDS = {"TaggedAddresses", "ServiceTaggedAddresses", "ContentHash", "consul-network-segment"}
 # Consul's put resets LockIndex, although its manual says that it counts the acquisitions.
 OTHER_FIELDS |= {"LockIndex"}

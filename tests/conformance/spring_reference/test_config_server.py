@@ -1,4 +1,7 @@
-"""Sends the same files and URLs to cairn and to Spring's Config Server. docs/spring-config.md lists the differences."""
+"""Sends the same files and URLs to cairn and to Spring's Config Server.
+
+docs/reference/spring-config.md lists the differences.
+"""
 
 import json
 import re

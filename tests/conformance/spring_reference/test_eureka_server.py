@@ -1,4 +1,4 @@
-"""Sends the same calls to cairn and to Spring's Eureka server. docs/eureka.md lists the differences."""
+"""Sends the same calls to cairn and to Spring's Eureka server. docs/reference/eureka.md lists the differences."""
 
 import json
 import random
@@ -34,7 +34,7 @@ def sides(start_spring, member):
 
 
 def comparable(instance):
-    """Leaves out what docs/eureka.md lists as different."""
+    """Leaves out what docs/reference/eureka.md lists as different."""
     kept = {name: value for name, value in instance.items() if name not in ("lastUpdatedTimestamp", "actionType")}
     kept["leaseInfo"] = {name: value for name, value in kept["leaseInfo"].items() if not name.endswith("Timestamp")}
     kept["metadata"] = {name: value for name, value in kept["metadata"].items() if name != "@class"}

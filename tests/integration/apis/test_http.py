@@ -296,7 +296,7 @@ def test_ten_thousand_connections_leave_nothing_behind(shared_cluster, member):
 
 
 def test_every_metric_in_the_manual_exists(shared_cluster):
-    text = (pathlib.Path(__file__).resolve().parents[3] / "docs" / "metrics.md").read_text()
+    text = (pathlib.Path(__file__).resolve().parents[3] / "docs/operation/metrics.md").read_text()
     documented = set(re.findall(r"`((?:etcd|cairn|grpc_server|process|os)_\w+)`", text))
     names = set()
     for member in shared_cluster.members:

@@ -193,7 +193,8 @@ def test_held_locks_need_a_decision_and_two_holders_are_reported(move):
 @pytest.mark.parametrize("way", ["there", "back"])
 def test_the_page_leads_through_a_move(move, cli, way):
     sections = {"there": ["Services from Consul or Eureka"], "back": ["Services from Consul or Eureka", "The way back"]}
-    steps = read_steps((SOURCE_ROOT / "docs/migration.md").read_text(), ("m1", "m2", "m3", "consul", "eureka"))
+    page = (SOURCE_ROOT / "docs/protocols/migration.md").read_text()
+    steps = read_steps(page, ("m1", "m2", "m3", "consul", "eureka"))
     steps = [step for step in steps if step.section in sections[way] and step.machine in (None, move.protocol)]
     if way == "back":  # It begins in the middle of the move.
         end = next(step for step in steps if step.text == "move db")

@@ -140,7 +140,7 @@ def test_no_cluster_forms_when_the_first_three_of_five_lose_their_volumes(pods, 
     assert "knows of no leader" in pods.cairn(4)("health", "--without-login", code=3)
     assert not any(pathlib.Path(pod.flag("data-dir")).exists() for pod in pods.members[:3])
 
-    # These are the steps of docs/member-sets.md.
+    # These are the steps of docs/operation/member-sets.md.
     for pod in pods.members:
         assert pod.terminate() == 0
     data = pods.members[4].flag("data-dir")

@@ -1,4 +1,4 @@
-"""Protected namespaces, with real members, logins and the command line. docs/protection.md has the rules."""
+"""Protected namespaces, with real members and logins. docs/reference/configuration.md has the rules."""
 
 import shlex
 

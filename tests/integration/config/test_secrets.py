@@ -524,7 +524,7 @@ def test_secrets_and_the_backup_right_wait_for_the_upgrade(server, cli, key_flag
 
 
 def test_the_commands_of_the_page_do_what_it_says(server, cli, tmp_path):
-    make_key, *steps = read_steps((SOURCE_ROOT / "docs/secrets.md").read_text())
+    make_key, *steps = read_steps((SOURCE_ROOT / "docs/guides/secrets.md").read_text())
     path = f"{pathlib.Path(cli).parent}:{os.environ['PATH']}"
 
     def run(step, **variables):

@@ -1,4 +1,4 @@
-"""The commands of docs/migration.md, as they stand."""
+"""The commands of docs/protocols/migration.md, as they stand."""
 
 import base64
 import datetime
@@ -18,7 +18,7 @@ from harness.etcd_files import history_of, present_of, write_history
 from harness.pages import contains, read_steps
 
 MACHINES = ("m1", "m2", "m3")
-STEPS = read_steps((SOURCE_ROOT / "docs" / "migration.md").read_text(), (*MACHINES, "consul", "eureka"))
+STEPS = read_steps((SOURCE_ROOT / "docs/protocols/migration.md").read_text(), (*MACHINES, "consul", "eureka"))
 CONSUL_KEYS = ["app/", "app/db/url", "a space", "q?x=1&y#z", "100%", "p%2Fq", "größe/键", "a//b", "a/../c"]
 
 
@@ -34,7 +34,7 @@ def run_step(step, work, variables):
         timeout=PATIENCE_SECONDS,
         check=False,
     )
-    where = f"docs/migration.md:{step.line}\n$ {step.text}\n{ended.stdout}"
+    where = f"docs/protocols/migration.md:{step.line}\n$ {step.text}\n{ended.stdout}"
     assert ended.returncode == 0, f"{where}ended with {ended.returncode}"
     assert contains(ended.stdout, step.expected), f"{where}does not contain\n" + "\n".join(step.expected)
 

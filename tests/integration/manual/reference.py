@@ -121,7 +121,8 @@ def calls():
                 of_etcd[name] = [[f"`{name}`", *row[:2]] for row in rows]
     first = ("cairn.v1.Registry", "cairn.v1.Config")
     introduction = """
-        The client port serves these calls, and [A client in any language](../any-language.md) shows how to use them.
+        The client port serves these calls, and [A client in any language](../guides/any-language.md) shows how to
+        use them.
         *Needs* is the right that a call takes while authentication is on. Some requests [need more](rights.md). Any
         call can also fail with `INVALID_ARGUMENT` for a malformed request, with `UNAUTHENTICATED` or
         `PERMISSION_DENIED`, with `RESOURCE_EXHAUSTED` at a [limit](limits.md), and with `UNAVAILABLE`.
@@ -132,7 +133,7 @@ def calls():
         paragraph(introduction),
         *(own[name] for name in (*first, *sorted(own.keys() - set(first)))),
         "## etcd's API",
-        "These calls work as in etcd, apart from the [known differences](../etcd.md).",
+        "These calls work as in etcd, apart from the [known differences](etcd.md).",
         table(["Service", "Call", "Needs"], [row for name in sorted(of_etcd) for row in of_etcd[name]]),
     )
 
@@ -176,7 +177,7 @@ def settings(cairnd):
         in the YAML file of `--config-file`, in that order of precedence. `BYTES` can have a unit, as in `8GiB`. A
         `DURATION` is like `500ms`, `1h30m` or `7d`. `cairnd --check` verifies the settings and the files that they
         name, without starting a member or opening its data. A member also takes
-        [etcd's other settings](../etcd.md)."""
+        [etcd's other settings](etcd.md)."""
     sections = (f"## {name}\n\n{table(['Setting', 'Default', 'Meaning'], rows)}" for name, rows in groups.items())
     return page("Settings of cairnd", "cairnd --help", paragraph(introduction), *sections)
 
@@ -242,10 +243,11 @@ def metrics(cairnd, cairn):
     return page(
         "Metrics",
         "the /metrics of a member and of an agent",
-        "Times are in seconds and sizes in bytes. [Metrics](../metrics.md) covers alerts, the dashboard and probes.",
+        "Times are in seconds and sizes in bytes. "
+        "[Metrics](../operation/metrics.md) covers alerts, the dashboard and probes.",
         section("A member's own metrics", "Some exist only with the port or the feature that they count.", own),
         section("Names from etcd", "Dashboards and alerts that were made for etcd find these.", others),
-        section("The agent", "The [agent](../agent.md#local-api) serves these at its local API.", of_agent),
+        section("The agent", "The [agent](agent.md#local-api) serves these at its local API.", of_agent),
     )
 
 

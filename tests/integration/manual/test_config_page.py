@@ -1,4 +1,4 @@
-"""The commands of docs/configuration.md, run as they stand, in order, in an empty directory, against three members."""
+"""The commands of docs/guides/configuration.md, run as they stand, in order, in an empty directory, against three members."""
 
 import os
 import pathlib
@@ -7,7 +7,7 @@ import subprocess
 from harness.api import SOURCE_ROOT
 from harness.pages import contains, read_steps
 
-DOCUMENT = SOURCE_ROOT / "docs" / "configuration.md"
+DOCUMENT = SOURCE_ROOT / "docs/guides/configuration.md"
 
 
 def test_every_command_of_the_page_does_what_it_says(cli, cluster, tmp_path):
@@ -22,7 +22,7 @@ def test_every_command_of_the_page_does_what_it_says(cli, cluster, tmp_path):
         ended = subprocess.run(["bash", "-euo", "pipefail", "-c", step.text], env=environment, cwd=work,
                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                timeout=60, check=False)
-        where = f"docs/configuration.md:{step.line}\n$ {step.text}\n{ended.stdout}"
+        where = f"docs/guides/configuration.md:{step.line}\n$ {step.text}\n{ended.stdout}"
         assert ended.returncode == 0, f"{where}ended with {ended.returncode}"
         assert contains(ended.stdout, step.expected), f"{where}does not contain\n" + "\n".join(step.expected)
         print(where)

@@ -1,4 +1,4 @@
-"""The commands of docs/operations.md, upgrades.md and recovery.md, run as they stand against real members.
+"""The commands of docs/operation/operations.md, upgrades.md and recovery.md, run as they stand against real members.
 
 A block ```sh runs anywhere, ```sh m2 on the machine m2; a block ```text behind it is what its output must contain, line by line,
 with … for anything. What the page cannot do itself (a machine that dies) stands in comments: <!-- test: kill m2 -->. So the commands
@@ -25,10 +25,10 @@ from harness.cluster import free_port
 from harness.pages import contains, read_steps
 from released.programs import released_programs
 
-PAGES = ("operations.md", "upgrades.md", "recovery.md")
+PAGES = ("operation/operations.md", "operation/upgrades.md", "operation/recovery.md", "operation/backups.md")
 # One cluster goes through all sections that have commands, in this order. The first is the top of operations.md.
 SECTIONS = ("", "Adding and removing members", "Rolling restart", "Rolling upgrade", "A dead member", "Replacing a member",
-            "Alarms and quota", "A full disk", "Backup", "Restore", "A lost quorum")
+            "Alarms and quota", "A full disk", "One snapshot", "Restore", "A lost quorum")
 MACHINES = [f"m{number}" for number in range(1, 8)]
 BLOCK_SECONDS = 60
 QUOTA = 32 << 20
@@ -235,8 +235,9 @@ def machines(server, cli):
 def all_steps():
     """Pairs of a page and a step. A section that SECTIONS lacks is an error."""
     steps = [(page, step) for page in PAGES for step in read_steps((SOURCE_ROOT / "docs" / page).read_text(), MACHINES)]
-    # storage/test_continuous_backup.py runs this section.
-    steps = [(page, step) for page, step in steps if step.section != "Restore from a continuous backup"]
+    # storage/test_continuous_backup.py and test_backup_copies.py run these sections.
+    elsewhere = ("Restore from a continuous backup", "A continuous backup", "Copies at another site")
+    steps = [(page, step) for page, step in steps if step.section not in elsewhere]
     return sorted(steps, key=lambda pair: SECTIONS.index(pair[1].section))
 
 

@@ -16,7 +16,7 @@ def test_every_command_prints_what_the_page_shows(cli, cluster, tmp_path, page):
     (tmp_path / "cairn").symlink_to(pathlib.Path(cli).resolve())
     variables = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "CAIRN_ENDPOINTS": ",".join(cluster.endpoints)}
     variables["GIT_CONFIG_GLOBAL"] = os.devnull
-    steps = read_steps((SOURCE_ROOT / "docs" / page).read_text())
+    steps = read_steps((SOURCE_ROOT / "docs/guides" / page).read_text())
     assert len(steps) >= 3
     with contextlib.ExitStack() as stack:
         for step in steps:
@@ -33,7 +33,7 @@ def test_every_command_prints_what_the_page_shows(cli, cluster, tmp_path, page):
                 )
             stack.callback(kill_group, shell.pid)
             code, printed = shell.wait(180), (tmp_path / "printed").read_text()
-            assert code == 0 and contains(printed, step.expected), f"docs/{page}:{step.line}\n{printed}"
+            assert code == 0 and contains(printed, step.expected), f"{page}:{step.line}\n{printed}"
 
 
 def kill_group(pid):

@@ -1,4 +1,4 @@
-"""Runs the commands that ./run --gossip suggests, and those of docs/gossip.md."""
+"""Runs the commands that ./run --gossip suggests, and those of docs/guides/gossip.md."""
 
 import pathlib
 import re
@@ -36,7 +36,8 @@ def test_the_suggested_commands_find_the_service_on_other_agents(cli, tmp_path):
         wait_until(lambda: "10.0.0.7:8080" in run(discover), PATIENCE, "the address by HTTP")
         wait_until(lambda: " 8080 " in run(dig), PATIENCE, "the port by DNS")
 
-        page = (SOURCE_ROOT / "docs/gossip.md").read_text().replace("web", "shop").replace("10.0.0.7", "10.0.0.8")
+        page = (SOURCE_ROOT / "docs/guides/gossip.md").read_text()
+        page = page.replace("web", "shop").replace("10.0.0.7", "10.0.0.8")
         for step in read_steps(re.sub(r"\b(738|8[56]0)\d\b", lambda port: str(int(port[0]) + OFFSET), page)):
             assert contains(printed := run(step.text), step.expected), printed
     finally:

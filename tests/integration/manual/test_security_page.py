@@ -25,14 +25,15 @@ from harness.waiting import wait_until
 PATIENCE = 120
 NETWORK = f"127.{random.randint(1, 254)}.{random.randint(1, 254)}."
 PAGES = ("security.md", "certificates.md", "securing-a-running-cluster.md")
-PAGE = "".join((SOURCE_ROOT / "docs" / name).read_text() for name in PAGES).replace("10.0.0.", NETWORK)
+PAGE = "".join((SOURCE_ROOT / "docs/operation" / name).read_text() for name in PAGES).replace("10.0.0.", NETWORK)
 STEPS = read_steps(PAGE)
-SECTIONS_OF_A_RUNNING_CLUSTER = ("Moving to TLS", "Logins for a cluster in use")
+MAKE_CERTIFICATES = next(step for step in STEPS if step.section == "Make the certificates")
+SECTIONS_OF_A_RUNNING_CLUSTER = ("Make the certificates", "Moving to TLS", "Logins for a cluster in use")
 
-# The page's YAML blocks, in order. "plain" is the cluster before its move to TLS.
+# The page's YAML blocks, in order. "plain" is the cluster before its move to TLS, and "address" a new one with TLS.
 BLOCKS = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
-SETTINGS = dict(zip(("address", "tls", "both", "advertised", "secure"), BLOCKS, strict=True))
-SETTINGS["plain"] = SETTINGS["address"].replace("https://", "http://") + "insecure-listen: true\n"
+SETTINGS = dict(zip(("plain", "tls", "both", "advertised", "secure"), BLOCKS, strict=True))
+SETTINGS["address"] = SETTINGS["plain"].replace("http://", "https://").replace("insecure-listen: true\n", "")
 
 
 class Machine:
@@ -51,7 +52,7 @@ class Machine:
             key, value = line.split(": ")
             if key != "initial-cluster":
                 value = value.replace("m1", self.name).replace(f"{NETWORK}1", self.host)
-            self.settings[key] = value.replace("/etc/cairn", str(self.folder))
+            self.settings[key] = value.replace("/usr/local/etc/cairn", str(self.folder / "tls"))
         (self.folder / "cairnd.yaml").write_text("".join(f"{key}: {value}\n" for key, value in self.settings.items()))
 
     def receive(self, certs):
@@ -146,7 +147,7 @@ def operator(cli, server, own_ports, tmp_path):
 
 
 def test_a_new_cluster_is_secured_and_maintained(operator):
-    operator.follow(step for step in STEPS if step.section not in SECTIONS_OF_A_RUNNING_CLUSTER)
+    operator.follow([MAKE_CERTIFICATES, *(step for step in STEPS if step.section not in SECTIONS_OF_A_RUNNING_CLUSTER)])
     assert "blue" in operator.run("cairn get shop/color")
 
     # Only a member with TLS has these metrics.
@@ -161,7 +162,6 @@ def test_a_new_cluster_is_secured_and_maintained(operator):
 
 
 def test_a_plain_cluster_moves_to_tls_and_logins(operator):
-    make_certificates = STEPS[0]
-    operator.follow([make_certificates, *(step for step in STEPS if step.section in SECTIONS_OF_A_RUNNING_CLUSTER)])
+    operator.follow(step for step in STEPS if step.section in SECTIONS_OF_A_RUNNING_CLUSTER)
     members = operator.run("cairn member list")
     assert "https://" in members and "http://" not in members

@@ -1,12 +1,14 @@
-"""Runs the commands of docs/tutorial.md in order, against the cluster that ./run starts.
+"""Runs the commands of docs/guides/tutorial.md in order, against the cluster that ./run starts.
 
 The page's ports move by an offset, so that the test leaves a developer's own cluster alone.
 """
 
+import contextlib
 import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -46,10 +48,18 @@ def clone(cli, server, own_ports, tmp_path):
         print(output.read_text())
 
 
-def test_every_command_prints_what_the_tutorial_shows(clone):
-    steps = read_steps(moved((SOURCE_ROOT / "docs" / "tutorial.md").read_text()))
+@pytest.fixture
+def environment(clone):
+    """The variables of the reader's terminal. After a failure, it stops the program that the page has started."""
+    variables = {"PATH": os.environ["PATH"], "HOME": str(clone), "LANG": "C.UTF-8"}
+    yield variables
+    with contextlib.suppress(KeyError, ProcessLookupError):
+        os.kill(int(variables["PROGRAM"]), signal.SIGKILL)
+
+
+def test_every_command_prints_what_the_tutorial_shows(clone, environment):
+    steps = read_steps(moved((SOURCE_ROOT / "docs/guides/tutorial.md").read_text()))
     assert len(steps) >= 8 and all(step.expected for step in steps)
-    environment = {"PATH": os.environ["PATH"], "HOME": str(clone), "LANG": "C.UTF-8"}
     for step in steps:
         done = subprocess.run(
             ["timeout", str(PATIENCE), "bash", "-euo", "pipefail", "-c", step.text + "\nenv -0 > variables"],
@@ -61,8 +71,10 @@ def test_every_command_prints_what_the_tutorial_shows(clone):
             text=True,
             check=False,
         )
-        where = f"docs/tutorial.md:{step.line}\n$ {step.text}\n{done.stdout}"
+        where = f"docs/guides/tutorial.md:{step.line}\n$ {step.text}\n{done.stdout}"
         assert done.returncode == 0, f"{where}ended with {done.returncode}"
         assert contains(done.stdout, step.expected), f"{where}lacks {step.expected}"
         # The reader's terminal keeps its exported variables.
-        environment = dict(each.split("=", 1) for each in (clone / "variables").read_text().split("\0")[:-1])
+        environment.update(each.split("=", 1) for each in (clone / "variables").read_text().split("\0")[:-1])
+    del environment["PROGRAM"]
+    assert "rollback" not in done.stdout, "the last doctor advises against the good release"

@@ -1,4 +1,4 @@
-"""The program and the commands of docs/xds.md run as they stand."""
+"""The program and the commands of docs/protocols/xds.md run as they stand."""
 
 import json
 import os
@@ -14,7 +14,7 @@ from harness.pages import contains, read_steps
 from harness.tls import TlsCluster, enable_auth
 from harness.xds import grpc_python
 
-PAGE = (SOURCE_ROOT / "docs" / "xds.md").read_text()
+PAGE = (SOURCE_ROOT / "docs/protocols/xds.md").read_text()
 
 
 @pytest.fixture
@@ -35,7 +35,7 @@ def run_step(cli, tmp_path):
             timeout=120,
             check=False,
         )
-        assert ended.returncode == 0 and contains(ended.stdout, step.expected), f"docs/xds.md:{step.line}\n{ended}"
+        assert ended.returncode == 0 and contains(ended.stdout, step.expected), f"line {step.line}\n{ended}"
 
     with own_settings(tmp_path):
         yield run

@@ -211,7 +211,7 @@ def test_the_history_outlasts_a_rolling_restart_a_lag_and_a_lost_member(server, 
         cluster.members[late].resume()
         await_copy(late)
 
-        for member in sorted(range(3), key=lambda each: each == leader):  # as fast as docs/operations.md allows
+        for member in sorted(range(3), key=lambda each: each == leader):  # as fast as the manual allows
             cluster.members[member].terminate()
             cluster.members[member].start()
             wait_until(lambda: cairn("health", "--cluster") is not None, PATIENCE, "healthy members")

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/spring-config.md in their order."""
+"""Runs the commands of docs/protocols/spring-config.md in their order."""
 
 import os
 import pathlib
@@ -12,7 +12,7 @@ def test_every_command_of_the_page_prints_what_the_page_shows(one_member, cli, t
     member = one_member.members[0]
     (tmp_path / "cairn").symlink_to(pathlib.Path(cli).resolve())
     environment = {**os.environ, "PATH": f"{tmp_path}:{os.environ['PATH']}", "CAIRN_ENDPOINTS": member.endpoint}
-    page = (SOURCE_ROOT / "docs" / "spring-config.md").read_text()
+    page = (SOURCE_ROOT / "docs/protocols/spring-config.md").read_text()
     steps = read_steps(page.replace("127.0.0.1:8888", member.ports["spring-config"]))
     assert len(steps) >= 4
     for step in steps:

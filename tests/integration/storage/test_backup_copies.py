@@ -75,7 +75,8 @@ def test_the_page_runs_and_the_copy_alone_restores_the_cluster(cli, cluster, bac
     variables = {"BACKUP": backup.folder, "FETCHED": tmp_path / "fetched", "COPY": "latest"}
     variables |= {"CAIRN_ENDPOINTS": cluster.endpoints[0], "PATH": f"{os.path.dirname(cli)}:{os.environ['PATH']}"}
     shell = Cairn("bash", "-ec", **variables)
-    first, *others = read_steps((SOURCE_ROOT / "docs/backup-copies.md").read_text())
+    steps = read_steps((SOURCE_ROOT / "docs/operation/backups.md").read_text())
+    first, *others = [step for step in steps if step.section == "Copies at another site"]
     assert contains(printed := shell(first.text), first.expected), printed
     assert not (backup.folder / "outgoing").exists()
     backup.kill()

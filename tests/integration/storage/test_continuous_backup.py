@@ -474,7 +474,8 @@ def test_sighup_does_not_end_a_backup_and_every_member_tells_its_age(server, cli
 
 
 def test_the_page_restores_three_members_from_a_folder_that_still_grows(single, server, cli, backup):
-    steps = read_steps((SOURCE_ROOT / "docs/recovery.md").read_text(), [f"m{number}" for number in range(1, 8)])
+    page = (SOURCE_ROOT / "docs/operation/recovery.md").read_text()
+    steps = read_steps(page, [f"m{number}" for number in range(1, 8)])
     steps = [step for step in steps if step.section == "Restore from a continuous backup"]
     backup.start(client_of(cli, single))
     put(single, "before")
@@ -658,7 +659,8 @@ def test_reports_add_no_revisions_and_have_limits(single):
 
 
 def test_the_commands_of_the_page_do_what_it_says(single, cli, backup):
-    run, *steps = read_steps((SOURCE_ROOT / "docs/backups.md").read_text())
+    steps = read_steps((SOURCE_ROOT / "docs/operation/backups.md").read_text())
+    run, *steps = [step for step in steps if step.section == "A continuous backup"]
     assert run.text == "cairn backup run $BACKUP --keep 7d"
     backup.start(client_of(cli, single), "--keep", "7d")
     assert contains(backup.log(), run.expected)

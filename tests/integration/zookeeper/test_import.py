@@ -123,7 +123,8 @@ def test_data_acls_stats_and_sequence_numbers_are_copied_and_survive_a_restart(c
 
 
 def test_the_manuals_command_imports_while_the_port_is_off(server, cli, mock):
-    steps = read_steps((SOURCE_ROOT / "docs" / "migration.md").read_text(), ("m1", "m2", "m3", "consul", "eureka"))
+    page = (SOURCE_ROOT / "docs/protocols/migration.md").read_text()
+    steps = read_steps(page, ("m1", "m2", "m3", "consul", "eureka"))
     (step,) = [step for step in steps if step.section == "From ZooKeeper"]
     mock.create("/lock", owner=-5)
     with Cluster(server, members=1) as target:

@@ -24,7 +24,7 @@ def scrape(member):
 
 
 def test_the_port_has_exactly_these_metrics(alone):
-    documented = re.findall(r"`cairn_zookeeper_(\w+)`", (SOURCE_ROOT / "docs" / "metrics.md").read_text())
+    documented = re.findall(r"`cairn_zookeeper_(\w+)`", (SOURCE_ROOT / "docs/operation/metrics.md").read_text())
     expected = """
         command_seconds_total commands_total connections dropped_connections_total events_total mirror_active
         mirror_changes_total mirror_failures_total mirror_ignored_total nodes received_frames_total

@@ -32,7 +32,7 @@ def eventually(condition, what):
 
 def commands_of(page, section):
     """Returns the shell blocks of a section of the manual."""
-    return [step.text for step in read_steps((ROOT / "docs" / page).read_text()) if step.section == section]
+    return [step.text for step in read_steps((ROOT / "docs/operation" / page).read_text()) if step.section == section]
 
 
 class Release:

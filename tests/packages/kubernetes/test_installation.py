@@ -48,7 +48,7 @@ def test_a_pod_logs_in_with_its_service_account_as_the_manual_says(release):
     (commands,) = commands_of("issuers.md", "A pod")
     release.follow(commands.replace("exec -it", "exec").replace("--user root", f"--user root:{release.password()}"))
     try:
-        pod = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/issuers.md").read_text(), re.S)[1]
+        pod = re.search(r"```yaml\n(.*?)```", (ROOT / "docs/operation/issuers.md").read_text(), re.S)[1]
         pod = pod.replace("example.com/cairn:0.1.0", "localhost/cairn\n      imagePullPolicy: Never")
         pod = pod.replace("https://cairn.cairn.svc.cluster.local:2379", release.url)
         stranger = pod.replace("{name: web,", "{name: stranger,").replace("serviceAccountName: web", "")

@@ -221,7 +221,7 @@ func (RebaseChoice) EnumDescriptor() ([]byte, []int) {
 	return file_proto_cairn_v1_config_proto_rawDescGZIP(), []int{2}
 }
 
-// How a file with many items is written. docs/file-formats.md describes how files and items correspond.
+// How a file with many items is written. docs/reference/file-formats.md describes how files and items correspond.
 type ConfigFileFormat int32
 
 const (
@@ -543,7 +543,7 @@ type ConfigItem struct {
 	// file again. A cluster below feature level 3 does not store it.
 	LiteralDots []uint32 `protobuf:"varint,7,rep,packed,name=literal_dots,json=literalDots,proto3" json:"literal_dots,omitempty"`
 	// True: the item is a secret. Needs feature level 10. In a request, an item without this field is a secret if its
-	// key is one, as docs/secrets.md defines. Answers have the field only for secrets.
+	// key is one, as docs/reference/configuration.md defines. Answers have the field only for secrets.
 	Secret *bool `protobuf:"varint,8,opt,name=secret,proto3,oneof" json:"secret,omitempty"`
 	// The release of `from` in which the item became as it is.
 	Release uint64 `protobuf:"varint,5,opt,name=release,proto3" json:"release,omitempty"`
@@ -5512,7 +5512,7 @@ func (x *RolloutStep) GetSelectors() []*RolloutSelector {
 	return nil
 }
 
-// A number from the members' Prometheus that must stay within a limit. docs/rollout-metrics.md has the rules.
+// A number from the members' Prometheus that must stay within a limit. docs/reference/rollouts.md has the rules.
 type RolloutMetric struct {
 	state         protoimpl.MessageState
 	sizeCache     protoimpl.SizeCache
@@ -5661,7 +5661,7 @@ type RolloutGuard struct {
 	// The same for unhealthy instances.
 	UnhealthyLimitIsImplied *bool `protobuf:"varint,13,opt,name=unhealthy_limit_is_implied,json=unhealthyLimitIsImplied,proto3,oneof" json:"unhealthy_limit_is_implied,omitempty"`
 	// From feature level 14 on, for a plan with `bake_s`: the leader names the clients of a percentage by count, and judges them
-	// by the rules of docs/rollouts.md.
+	// by the rules of docs/reference/rollouts.md.
 	NamesCanaries *bool `protobuf:"varint,14,opt,name=names_canaries,json=namesCanaries,proto3,oneof" json:"names_canaries,omitempty"`
 	// Up to five. They need `bake_s`, feature level 14, and the setting --prometheus-url on each member.
 	Metrics []*RolloutMetric `protobuf:"bytes,15,rep,name=metrics,proto3" json:"metrics,omitempty"`
@@ -7518,7 +7518,7 @@ func (x *ConfigFetch) GetOrphaned() bool {
 }
 
 // What the changes of some namespaces need. It also covers the namespaces whose values they get: their parents, and the
-// shared sources of Spring. docs/protection.md has the rules.
+// shared sources of Spring. docs/reference/configuration.md has the rules.
 type ConfigProtection struct {
 	state         protoimpl.MessageState
 	sizeCache     protoimpl.SizeCache

@@ -3,7 +3,7 @@
 //
 // Names. A service is 1 to 128 bytes and an id 1 to 256 bytes of UTF-8 without control characters. A namespace is 1 to 128
 // letters, digits and `. _ - : @ + ~`, the first a letter or digit. Case matters. Names that a DNS label cannot hold work
-// everywhere but in DNS. Below feature level 3, a registration has narrower names and limits: see docs/upgrades.md.
+// everywhere but in DNS. Below feature level 3, a registration has narrower names and limits: see docs/reference/feature-levels.md.
 //
 // Errors are gRPC status codes with a text that says what to do. Of a batch each item has a result of its own.
 

@@ -1,4 +1,4 @@
-// Decides what a rollout's metrics mean for its step. docs/rollout-metrics.md has the table.
+// Decides what a rollout's metrics mean for its step. docs/reference/rollouts.md has the table.
 //
 // Thread safety: pure functions.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_METRICS_RULES_H_

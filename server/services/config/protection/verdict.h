@@ -1,4 +1,5 @@
-// Decides whether a change may pass the protections of its namespace. docs/protection.md has the same rules.
+// Decides whether a change may pass the protections of its namespace. docs/reference/configuration.md has the
+// same rules.
 //
 // Thread safety: pure functions.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_PROTECTION_VERDICT_H_

@@ -1,5 +1,5 @@
 // Adds up the members' counts for each namespace, and chooses the canaries: rules 1 and 2 of
-// docs/rollouts.md.
+// docs/reference/rollouts.md.
 //
 // Thread safety: pure functions.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_CANARIES_H_

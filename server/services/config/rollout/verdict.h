@@ -1,5 +1,5 @@
-// Decides whether a rollout's release is bad. docs/rollouts.md has the rules, and `simulate --judge rollout`
-// scores them.
+// Decides whether a rollout's release is bad. docs/reference/rollouts.md has the rules, and
+// `simulate --judge rollout` scores them.
 //
 // Thread safety: pure functions.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_VERDICT_H_

@@ -1,4 +1,5 @@
-// Decides whether an item without the field `secret` is stored as a secret. docs/secrets.md has the rule.
+// Decides whether an item without the field `secret` is stored as a secret. docs/reference/configuration.md
+// has the rule.
 //
 // The answers are only as new as the catalog. A caller catches up first, because a value that reaches the log
 // in clear stays there even if its command fails.

@@ -1,4 +1,4 @@
-// The published schema of `-o json` (docs/json-output.md): a change here breaks scripts.
+// The published schema of `-o json` (docs/reference/json-output.md): a change here breaks scripts.
 #include "client/terminal/json.h"
 
 #include <string>
