@@ -209,7 +209,7 @@ class Console:
             self.fill(f"Type {confirm} to confirm", confirm)
         command = self.text("dialog code.cmd")
         self.check_command(command)
-        self.click(label)
+        self.click("Save" if label == "Edit" else label)
         return command
 
     def act(self, label, fields=None, confirm=None, near=None):

@@ -19,7 +19,7 @@ def test_a_save_shows_a_colleagues_change_before_it_replaces_it(console, calls):
     console.click("Edit")
     console.fill("Value", "pool 50\ncart on")
     calls.publish(name, {"settings": "pool 5\ncart off"})
-    console.click("Edit")
+    console.click("Save")
     console.expect("nothing is saved", "cart off", within="dialog footer")
     calls.publish(name, {"settings": "pool 5\ncart gone"})
     console.click("Replace that change")
@@ -33,12 +33,12 @@ def test_a_save_shows_a_colleagues_change_before_it_replaces_it(console, calls):
     console.fill("Value", "pool 60\ncart gone")
     calls.publish(name, {"other": "1"})
     calls.post("/v1/config/rebase-draft", namespace=name)
-    console.click("Edit")
+    console.click("Save")
     console.expect("Builds on release 4", "pool 60")
 
     console.click("Edit")
     edit_draft(calls, name, "settings", "pool 60\ncart later")
-    console.click("Edit")
+    console.click("Save")
     console.expect("an earlier edit", "cart later", within="dialog footer")
     console.click("Cancel")
 
@@ -50,7 +50,7 @@ def test_an_override_and_a_copy_notice_a_change_too(console, calls):
     console.open("config", namespace=name, item="port")
     console.click("Edit")
     calls.publish(parent, {"port": "2"})
-    console.click("Edit")
+    console.click("Save")
     console.expect(f"{parent} has changed the item", within="dialog footer")
     console.click("Cancel")
 

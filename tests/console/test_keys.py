@@ -11,7 +11,7 @@ def test_keys_are_grouped_into_folders_and_pages(console, calls):
     console.open("keys")
     console.click("tree/")
     console.expect_rows(["a", "big.txt", "big/", "big0", "small/"])
-    console.expect("305 keys", "big/\t300 keys", "small/\t2 keys", "a\tv\t1 B")
+    console.expect("305 keys", "big/\t(a folder with 300 keys)", "small/\t(a folder with 2 keys)", "a\tv\t1 B")
     console.click("big/")
     console.expect_rows(f"{number:03}" for number in range(50))
     assert console.command() == "cairn get tree/big/ --prefix"

@@ -29,7 +29,7 @@ def transferred(console):
 
 def test_a_million_keys(console):
     console.open("keys")
-    console.expect("large/\t1,000,000 keys")
+    console.expect("large/\t(a folder with 1,000,000 keys)")
     console.click("large/")
     console.expect_rows(f"{folder:02}/" for folder in range(50))
     assert console.text("tbody").count("10,000 keys") == 50

@@ -64,7 +64,7 @@ def type_into_editor(console):
 
 def save(console):
     console.expect("Cancel", within="dialog")
-    console.click("Edit")
+    console.click("Save")
     console.expect("typed words")
     console.expect_gone("Cancel", within="dialog")
 

@@ -94,6 +94,7 @@ export function SetItemAction({ label, look, namespace, draft, item, seen }: Set
       look={look}
       needs={[{ config: "draft", namespace }]}
       title={item ? `Edit ${item.key}` : label}
+      submitLabel={item && "Save"}
       text="Clients see the change when you publish the draft."
       fields={fields}
       command={(values) => {

@@ -34,6 +34,7 @@ export function EditInstanceAction({ instance }: { instance: Instance }) {
   return (
     <Action
       label="Edit"
+      submitLabel="Save"
       needs={[{ service: "write", namespace, name: service }]}
       title={`Edit ${id}`}
       text="The change lasts until the instance is registered again. Its heartbeats and checks go on."

@@ -28,7 +28,7 @@ function preview(value: Bytes): string {
 }
 
 function summary({ keys, value }: Entry): string {
-  if (keys !== undefined) return plural(keys, "key");
+  if (keys !== undefined) return `(a folder with ${plural(keys, "key")})`;
   return value === undefined ? "(not loaded)" : preview(value);
 }
 

@@ -120,7 +120,7 @@ export const SERVICE_COLUMNS: Column<ServiceSummary>[] = [
           total={row.instances}
           shares={[
             ["used", row.healthy],
-            ["bad", row.instances - row.healthy],
+            [health(row)[0] === "critical" ? "bad" : "short", row.instances - row.healthy],
           ]}
         />
       </>

@@ -50,6 +50,8 @@ function announce(outcome: Outcome): void {
 
 export interface ActionSpec<Name extends string = string> {
   label: string;
+  /** The text of the dialog's main button, if the label does not fit there. */
+  submitLabel?: string;
   /** The dialog's heading. An action without a title runs at once. */
   title?: string;
   text?: ComponentChildren;
@@ -334,7 +336,7 @@ function ActionForm({ spec }: { spec: ActionSpec }) {
             </button>
           )}
           <button type="submit" class={spec.confirm === undefined ? "btn main" : "btn end"} aria-disabled={!isReady}>
-            {spec.label}
+            {spec.submitLabel ?? spec.label}
           </button>
         </div>
       </footer>
