@@ -5,7 +5,6 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <memory>
@@ -23,10 +22,11 @@ namespace {
 
 constexpr off_t kStepBytes = 1 << 20;
 constexpr std::chrono::milliseconds kBetweenSteps{5};
-// Each waiting file also holds a descriptor, so a large disk needs a bound too.
-constexpr uint64_t kLargestBacklog = uint64_t{4} << 30;
+// Each waiting file holds a descriptor, so a large disk needs a bound too.
+constexpr uint64_t kMostWaitingFiles = 256;
 
 std::atomic<uint64_t> coming_back{0};
+std::atomic<uint64_t> waiting_files{0};
 
 // The file has no name any more: when it is closed, or this process ends, the rest of it goes at once.
 void GiveSpaceBack(const FileDescriptor& file, off_t bytes) {
@@ -39,10 +39,11 @@ void GiveSpaceBack(const FileDescriptor& file, off_t bytes) {
     bytes = left;
     struct statvfs volume{};
     const bool hurries = fstatvfs(file.get(), &volume) == 0 &&
-                         DeletionMustHurry(coming_back, uint64_t{volume.f_bavail} * volume.f_frsize);
+                         DeletionMustHurry(waiting_files, coming_back, uint64_t{volume.f_bavail} * volume.f_frsize);
     if (!hurries) std::this_thread::sleep_for(kBetweenSteps);
   }
   coming_back -= static_cast<uint64_t>(bytes);
+  --waiting_files;
 }
 
 class GradualFileSystem : public rocksdb::FileSystemWrapper {
@@ -76,14 +77,15 @@ int DeleteGradually(const char* path) {
   if (!is_large) return 0;
   static WorkerPool& worker = *new WorkerPool();  // the end of the process waits for nothing
   coming_back += static_cast<uint64_t>(left.st_size);
+  ++waiting_files;
   worker.Post([file = std::move(file), bytes = left.st_size] { GiveSpaceBack(file, bytes); });
   return 0;
 }
 
 uint64_t SpaceComingBack() { return coming_back; }
 
-bool DeletionMustHurry(uint64_t backlog_bytes, uint64_t free_bytes) {
-  return backlog_bytes > std::min(kLargestBacklog, free_bytes / 4);
+bool DeletionMustHurry(uint64_t backlog_files, uint64_t backlog_bytes, uint64_t free_bytes) {
+  return backlog_files > kMostWaitingFiles || backlog_bytes > free_bytes / 4;
 }
 
 rocksdb::Env* DefaultEnv() {

@@ -21,7 +21,7 @@ uint64_t SpaceComingBack();
 
 // Whether the steps follow each other without a pause. A flood of large puts deletes more than 200 MB a
 // second, so its deleted files would otherwise fill any disk.
-bool DeletionMustHurry(uint64_t backlog_bytes, uint64_t free_bytes);
+bool DeletionMustHurry(uint64_t backlog_files, uint64_t backlog_bytes, uint64_t free_bytes);
 
 // RocksDB's default one, except that files are deleted gradually and write-ahead logs have a reserve
 // (wal_reserve.h). Lives as long as the process.

@@ -71,10 +71,10 @@ TEST_F(GradualDeleteTest, SaysWhyAFileCannotBeDeleted) {
 TEST(DeletionPaceTest, HurriesOnlyIfTheBacklogThreatensTheDiskOrTheDescriptors) {
   constexpr uint64_t kMiB = 1 << 20;
   constexpr uint64_t kGiB = 1 << 30;
-  EXPECT_FALSE(DeletionMustHurry(32 * kMiB, 400 * kMiB));
-  EXPECT_FALSE(DeletionMustHurry(2 * kGiB, 10 * kGiB));
-  EXPECT_TRUE(DeletionMustHurry(101 * kMiB, 400 * kMiB));
-  EXPECT_TRUE(DeletionMustHurry(5 * kGiB, 1000 * kGiB));
+  EXPECT_FALSE(DeletionMustHurry(1, 32 * kMiB, 400 * kMiB));
+  EXPECT_FALSE(DeletionMustHurry(256, 8 * kGiB, 40 * kGiB));  // a whole former state
+  EXPECT_TRUE(DeletionMustHurry(4, 101 * kMiB, 400 * kMiB));
+  EXPECT_TRUE(DeletionMustHurry(257, 8 * kGiB, 1000 * kGiB));
 }
 
 }  // namespace
