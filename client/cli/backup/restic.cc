@@ -188,6 +188,12 @@ absl::Status Restic::RunWithMessages(const std::vector<std::string>& arguments, 
   absl::Status status = Run("", arguments, output, messages.get(), [&relay] { relay.Poll(); });
   if (status.ok()) return status;
   std::string text = ContentOf(messages);
+  // Go prints this before a long stack trace. Unlike other crashes, it says nothing about the repository.
+  if (absl::StrContains(text, "runtime: out of memory") ||
+      absl::StrContains(text, "cannot allocate memory")) {
+    text = "restic has run out of memory";
+    status.SetPayload(kInterruptedPayload, {});
+  }
   text.erase(0, text.size() - std::min(text.size(), kMostMessageBytes));
   text = absl::StrReplaceAll(absl::StripAsciiWhitespace(text), {{"\n", " "}});
   if (text.empty()) return status;

@@ -39,7 +39,8 @@ class Restic {
   // from a share that is not mounted, so it never suffices for `restic init`.
   bool SeemsAbsent(const absl::Status& failure) const;
 
-  // True if restic was stopped by a signal. Such a failure says nothing about the repository.
+  // True if restic was stopped by a signal or lacked memory. Such a failure says nothing about the
+  // repository.
   static bool WasInterrupted(const absl::Status& failure);
 
  private:

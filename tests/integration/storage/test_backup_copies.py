@@ -223,7 +223,7 @@ def test_a_storage_that_stops_answering_is_not_called_damaged(cairn, backup, tmp
     assert not has_damage(cairn)
 
 
-@pytest.mark.parametrize("end", ["kill -9 $$", "exit 130"])
+@pytest.mark.parametrize("end", ["kill -9 $$", "exit 130", "echo runtime: out of memory >&2; seq 500 >&2; exit 2"])
 def test_a_restic_that_is_killed_while_it_reads_back_is_no_damage(cairn, backup, tmp_path, end):
     killed = cairn.using(PATH=wrap_restic(tmp_path, end, command="dump"))
     assert "may not restore" in killed("backup", "copy", backup.folder, code=1)
