@@ -6,7 +6,7 @@ from instance_rows import AGENT, FIELDS, GOSSIP, ROWS, STATES, WAYS_IN, WAYS_OUT
 
 INTRODUCTION = """An instance that registers through one API is found through the others. These tables show how each API
 writes and shows its meanings. A test registers each row through every API that can write it, and reads it through all
-of them. The rules are in the [registry's](../guides/registry.md#who-gets-calls) guide."""
+of them. The rules are in the [registry's](registry.md#standbys-and-ports) reference."""
 ONE_WAY = """Gossip carries only the instances of agents, so it has a dash where they lack a form. Curator's nodes only
 go in, so ZooKeeper's clients find only each other."""
 WRITING = """A dash means that the API lacks this form, and *plain* that any registration will do. The agent's column

@@ -16,6 +16,7 @@ from harness import Cluster, prometheus, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import Caller, ask_http, grant, metric_total, outcome, revoke, secured
 from harness.backups import Backup, now, parse_time
+from harness.cluster import free_port
 from harness.logins import SECONDS, Cairn, as_root, client_of, own_settings, set_up
 from harness.pages import contains, read_steps
 from harness.waiting import despite_elections
@@ -658,23 +659,25 @@ def test_reports_add_no_revisions_and_have_limits(single):
 # --- The manual ---
 
 
-def test_the_commands_of_the_page_do_what_it_says(single, cli, backup):
-    steps = read_steps((SOURCE_ROOT / "docs/operation/backups.md").read_text())
+def test_the_commands_of_the_page_do_what_it_says(single, server, cli, backup):
+    page = (SOURCE_ROOT / "docs/operation/backups.md").read_text()
+    steps = read_steps(page.replace(":12379", f":{free_port()}").replace(":12380", f":{free_port()}"))
     run, *steps = [step for step in steps if step.section == "A continuous backup"]
     assert run.text == "cairn backup run $BACKUP --keep 7d"
+    client_of(cli, single)("put", "color", "gold")
     backup.start(client_of(cli, single), "--keep", "7d")
     assert contains(backup.log(), run.expected)
     environment = {
-        "PATH": f"{os.path.dirname(cli)}:{os.environ['PATH']}",
+        "PATH": f"{os.path.dirname(cli)}:{os.path.dirname(server)}:{os.environ['PATH']}",
         "CAIRN_ENDPOINTS": single.endpoints[0],
         "BACKUP": str(backup.folder),
-        "DATA": str(backup.directory / "data"),
-        "M1_PEER": "http://127.0.0.1:2380",
         "TIME": backup.status()["periods"][0]["to"],
     }
     backup.stop()
+    client_of(cli, single)("del", "color")
     assert len(steps) == 4
     for step in steps:
         command = ["bash", "-ec", f"exec 2>&1; {step.text}"]
-        output = subprocess.run(command, check=True, env=environment, stdout=subprocess.PIPE, text=True).stdout
+        output = subprocess.check_output(command, env=environment, cwd=backup.directory, text=True)
         assert contains(output, step.expected), output
+    assert client_of(cli, single).json("get", "color")["kvs"][0]["value"] == "gold"
