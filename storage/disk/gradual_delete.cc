@@ -38,8 +38,9 @@ void GiveSpaceBack(const FileDescriptor& file, off_t bytes) {
     coming_back -= static_cast<uint64_t>(bytes - left);
     bytes = left;
     struct statvfs volume{};
-    const bool hurries = fstatvfs(file.get(), &volume) == 0 &&
-                         DeletionMustHurry(waiting_files, coming_back, uint64_t{volume.f_bavail} * volume.f_frsize);
+    const bool hurries =
+        fstatvfs(file.get(), &volume) == 0 &&
+        DeletionMustHurry(waiting_files, coming_back, uint64_t{volume.f_bavail} * volume.f_frsize);
     if (!hurries) std::this_thread::sleep_for(kBetweenSteps);
   }
   coming_back -= static_cast<uint64_t>(bytes);

@@ -181,9 +181,7 @@ def test_the_recipe_survives_the_loss_of_all_machines(new_site, tmp_path):
         site.follow(3, 4)
         assert site.missing_steps() == ["logins", "metrics", "alerts", "backup", "copy"]
         site.follow(5)
-        site.as_root(
-            "cairn put color green; printf hunter2 | cairn config set acme/prod/db password --secret --file -"
-        )
+        site.as_root("cairn put color green; printf hunter2 | cairn config set acme/prod/db password --secret --file -")
         log_in_with_a_browser(site, tmp_path / "browser")
         site.follow(6, 7)
         site.await_scrapes()

@@ -1,4 +1,5 @@
-// Everything that waits in a member has a limit (docs/internals/architecture.md): each queue with what may be in it.
+// Everything that waits in a member has a limit (docs/internals/architecture.md): each queue with what may be
+// in it.
 //
 // Thread safety: none; the simulator's thread.
 #ifndef CAIRN_TESTS_SIMULATION_BOUNDS_H_

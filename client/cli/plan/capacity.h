@@ -1,5 +1,5 @@
-// What a registry and configurations of a certain size need: the linear model of docs/internals/capacity-model.md, with
-// coefficients that benchmarks/capacity has measured.
+// What a registry and configurations of a certain size need: the linear model of
+// docs/internals/capacity-model.md, with coefficients that benchmarks/capacity has measured.
 //
 // Thread safety: plain values.
 #ifndef CAIRN_CLIENT_CLI_PLAN_CAPACITY_H_

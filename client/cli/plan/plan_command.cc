@@ -103,8 +103,8 @@ void AddPlanCommand(CLI::App& app, Action* action) {
   RegistrySize& size = arguments->size;
   CLI::App* command = app.add_subcommand("plan", "What a registry and configurations of a certain size need");
   command->footer(
-      "By the linear model of docs/internals/capacity-model.md, with coefficients measured on real members; asks no "
-      "cluster.\n\n"
+      "By the linear model of docs/internals/capacity-model.md, with coefficients measured on real members; "
+      "asks no cluster.\n\n"
       "Examples:\n"
       "  cairn plan --services 2000 --clients 500 --rate 5 --members 3\n"
       "  cairn plan --services 20000 --clients 5000 --rate 50 --members 5 --ttl 30s --heartbeats-per-call "

@@ -1,5 +1,6 @@
-// Consul's HTTP API over the registry: agent, catalog, health, status and events. docs/reference/consul.md lists the
-// paths. Each member is the agent of every caller, and a caller's address is its node (consul_instance.h).
+// Consul's HTTP API over the registry: agent, catalog, health, status and events. docs/reference/consul.md
+// lists the paths. Each member is the agent of every caller, and a caller's address is its node
+// (consul_instance.h).
 //
 // This class only assembles the parts:
 //

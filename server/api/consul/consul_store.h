@@ -1,5 +1,5 @@
-// Consul's key-value store, transactions and sessions (docs/reference/consul.md lists the paths). A key is the key of
-// that name in etcd's API; what Consul knows beside it stands in storage/tables/consul.
+// Consul's key-value store, transactions and sessions (docs/reference/consul.md lists the paths). A key is
+// the key of that name in etcd's API; what Consul knows beside it stands in storage/tables/consul.
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      shared by the handlers that AddTo adds; what it was given outlives the router.

@@ -7,7 +7,8 @@
 //   the body; If-Match and If-None-Match: * make it conditional (412) DELETE /kv/KEY                 the
 //   same; ?prefix: all below
 //
-// Errors are JSON (server/wire/http/http_error.h). docs/reference/http.md and docs/openapi/kv.yaml say all of it.
+// Errors are JSON (server/wire/http/http_error.h). docs/reference/http.md and docs/openapi/kv.yaml say all of
+// it.
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      shared by the handlers that Register adds; the kernel outlives the router.

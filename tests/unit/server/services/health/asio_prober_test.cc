@@ -357,12 +357,12 @@ TEST(CheckConnectionTest, TheWaitForALookupThreadIsNoTimeout) {
   boost::asio::io_context io;
   std::atomic<bool> first_has_begun = false;
   // The first lookup takes the only thread for half of the limit. Each further one takes another 0.6 limits.
-  NameLookups names(
-      io, 1, [&](const std::string&, const std::string& port, boost::system::error_code& failed) {
-        const std::chrono::milliseconds delay(first_has_begun.exchange(true) ? 1200 : 1000);
-        std::this_thread::sleep_for(delay);  // allowed-sleep: the name server is slow
-        return NameLookups::AskTheSystem("127.0.0.1", port, failed);
-      });
+  NameLookups names(io, 1,
+                    [&](const std::string&, const std::string& port, boost::system::error_code& failed) {
+                      const std::chrono::milliseconds delay(first_has_begun.exchange(true) ? 1200 : 1000);
+                      std::this_thread::sleep_for(delay);  // allowed-sleep: the name server is slow
+                      return NameLookups::AskTheSystem("127.0.0.1", port, failed);
+                    });
   names.Begin("first", "1", [](const boost::system::error_code&, const NameLookups::Found&) {});
   ClientConnection connection(io.get_executor(), names, absl::Seconds(2));
   connection.ExcuseQueuedLookups();

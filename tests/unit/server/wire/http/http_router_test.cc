@@ -62,7 +62,8 @@ TEST(HttpRouterTest, ErrorsAreJsonWhereTheDoorSpeaksJson) {
   HttpRouter router(HttpRouter::Errors::kJson);
   router.Add("GET", "/a", Rule::kOpen, Says("a"));
   EXPECT_EQ(Ask(router, "GET", "/b").body,
-            "{\"code\":\"NOT_FOUND\",\"message\":\"there is nothing at /b\",\"hint\":\"see docs/protocols/http.md for "
+            "{\"code\":\"NOT_FOUND\",\"message\":\"there is nothing at /b\",\"hint\":\"see "
+            "docs/protocols/http.md for "
             "the paths that there are\"}\n");
   EXPECT_EQ(Ask(router, "PUT", "/a").status, 405);
   EXPECT_EQ(Ask(router, "PUT", "/a").content_type, "application/json");
