@@ -59,7 +59,7 @@ def lint(library, *files):
     """Runs Biome over a copy of the library and over further files."""
     for file in files:
         shutil.copy(file, library)
-    run(["npm", "run", "lint"], library)
+    run(["npm", "run", "lint", "--", "--colors=off"], library)
 
 
 def compile_strictly(library, directory, *files):
