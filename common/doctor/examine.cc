@@ -223,7 +223,15 @@ class Examination {
     return has_first && size > 0 && size < listed ? std::optional(size) : std::nullopt;
   }
 
+  bool HasReplacement(const v1::ClusterMember& member) const {
+    return std::any_of(facts_.members.begin(), facts_.members.end(),
+                       [&](const MemberFacts& other) { return other.member.replaces() == member.id(); });
+  }
+
   std::string StepForSilent(const v1::ClusterMember& member) const {
+    if (HasReplacement(member))
+      return "it is being replaced, and leaves when the new member has started and caught up";
+    if (!member.problem().empty()) return "the other members refuse it: " + member.problem();
     if (member.observer())
       return "no write waits for an observer; look at its machine and its log, or run cairn member remove";
     const std::optional<size_t> size = SizeOfSmallerSet();

@@ -64,6 +64,17 @@ Json MemberToJson(const ClusterView& view, const v1::ClusterMember& member) {
   return json;
 }
 
+// The server's text advises a replacement, which is wrong once there is one.
+std::string DescribeProblem(const ClusterView& view, const v1::ClusterMember& member) {
+  const bool has_replacement = std::any_of(view.members.begin(), view.members.end(), [&](const auto& other) {
+    return other.replaces() == member.id();
+  });
+  if (!has_replacement) return Printable(member.problem());
+  return absl::StrCat(NameOf(member),
+                      " is being replaced: start the new member on an empty data directory, "
+                      "with --initial-cluster-state=existing");
+}
+
 int ListMembers(Session& session) {
   const absl::StatusOr<ClusterView> view = ViewCluster(session);
   if (!view.ok()) return session.Fail(view.status());
@@ -82,7 +93,7 @@ int ListMembers(Session& session) {
                lag.has_value() ? absl::StrCat(*lag) : "-", Printable(absl::StrJoin(member.peer_urls(), " ")),
                member.client_urls().empty() ? "-" : Printable(absl::StrJoin(member.client_urls(), " "))});
     members.push_back(MemberToJson(*view, member));
-    if (!member.problem().empty()) session.Note(Printable(member.problem()));
+    if (!member.problem().empty()) session.Note(DescribeProblem(*view, member));
   }
   if (session.json()) {
     session.PrintJson({{"header", ToJson(view->header)},
@@ -280,6 +291,7 @@ int Added(Session& session, const MemberArguments& arguments, const ClusterView&
     session.out() << "member " << arguments.name << " added with id " << FormatId(member.id()) << '\n'
                   << (member.observer() ? "It is an observer: it serves every call, and never votes.\n"
                       : old != nullptr  ? absl::StrCat("When it has started and caught up it votes, and ",
+                                                      NameOf(*old) == arguments.name ? "the old " : "",
                                                        NameOf(*old), " leaves in the same change.\n")
                       : member.auto_promote() ? "It is a learner, and votes as soon as it has caught up.\n"
                       : member.learner()      ? "It is a learner: cairn member promote makes it a voter.\n"

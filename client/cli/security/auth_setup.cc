@@ -17,14 +17,14 @@ namespace cairn::client {
 namespace {
 
 constexpr char kStepsWhileOpen[] =
-    "Callers without a login may still do everything, so nobody is cut off.\n\n"
-    "Next steps, as root (--user root):\n"
+    "Callers without a login may still do everything except manage users and roles, so nobody is cut off.\n\n"
+    "Next steps, as root (--user root, with the password typed or in CAIRN_PASSWORD):\n"
     "  1. Give each client a user and a role: cairn user --help, cairn role --help\n"
     "  2. See who still depends on role anonymous: cairn auth callers\n"
     "  3. Refuse those callers: cairn auth close";
 constexpr char kStepsWhenClosed[] =
     "Callers need a login.\n\n"
-    "Next steps, as root (--user root):\n"
+    "Next steps, as root (--user root, with the password typed or in CAIRN_PASSWORD):\n"
     "  cairn role add shop\n"
     "  cairn role grant-permission shop readwrite shop/ --prefix\n"
     "  cairn user add alice\n"

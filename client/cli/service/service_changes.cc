@@ -110,7 +110,7 @@ void PrintRegistered(Session& session, const v1::Instance& instance, const v1::R
                   << " registered, "
                   << (result.ttl_s() == 0 ? std::string("permanently")
                                           : absl::StrCat("for ", result.ttl_s(), " s without a heartbeat"))
-                  << '\n';
+                  << (instance.checks().empty() ? "" : "; it gets calls only while its checks pass") << '\n';
   }
   session.out().flush();
 }

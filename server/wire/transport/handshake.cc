@@ -83,9 +83,11 @@ absl::Status Handshake::Check(const internal::Hello& hello) const {
   }
   const raft::NodeId sender(hello.member_id());
   if (sender == self_) {
-    return absl::FailedPreconditionError(absl::StrCat("both sides are member ", FormatId(self_.value()),
-                                                      ": both run on its data directory or a copy of it, or "
-                                                      "a peer URL leads back to the member itself"));
+    return absl::FailedPreconditionError(
+        absl::StrCat("both sides are member ", FormatId(self_.value()),
+                     ": both run on its data directory or a copy of it, or "
+                     "a peer URL leads back to the member itself, which is harmless while it replaces "
+                     "another member at the same address"));
   }
   if (hello.to_member_id() != self_.value()) {
     return absl::FailedPreconditionError(absl::StrCat(

@@ -63,6 +63,17 @@ class MemberCommandsTest : public CliTest {
   bool quorum_ = true;
 };
 
+TEST_F(MemberCommandsTest, ListAdvisesNoSecondReplacement) {
+  members_.mutable_members(1)->set_problem("run cairn member replace");
+  ASSERT_EQ(Run({"member", "list"}), kExitOk) << err_;
+  EXPECT_THAT(err_, HasSubstr("run cairn member replace"));
+
+  Add(0xa3, "m3", false).set_replaces(kFollower);
+  ASSERT_EQ(Run({"member", "list"}), kExitOk) << err_;
+  EXPECT_THAT(err_, HasSubstr("m2 is being replaced: start the new member on an empty data directory"));
+  EXPECT_THAT(err_, testing::Not(HasSubstr("cairn member replace")));
+}
+
 TEST_F(MemberCommandsTest, ListTellsTheStateOfEachMember) {
   v1::ClusterMember& joining = Add(0xa3, "m3", true);
   joining.set_votes(false);

@@ -237,6 +237,20 @@ TEST(DoctorTest, AMemberThatNeverStartedIsNamed) {
   EXPECT_THAT(Shown(Examine(facts)), Contains("WARNING peer: m3 has been added and never started"));
 }
 
+TEST(DoctorTest, SaysWhyAMemberIsRefusedUntilItHasAReplacement) {
+  ClusterFacts facts = Healthy();
+  MemberFacts& lost = facts.members[2];
+  lost.answer = absl::UnavailableError("-");
+  const auto next_step = [&] { return Examine(facts).front().next_step(); };
+  EXPECT_THAT(next_step(), HasSubstr("look at its machine"));
+
+  lost.member.set_problem("it comes with another data directory");
+  EXPECT_THAT(next_step(), HasSubstr("refuse it: it comes with another data directory"));
+
+  facts.members[1].member.set_replaces(lost.member.id());
+  EXPECT_THAT(next_step(), HasSubstr("it is being replaced"));
+}
+
 TEST(DoctorTest, SaysWhenNobodyLeadsOrOneMemberIsCutOff) {
   ClusterFacts facts = Healthy();
   facts.members[1].status.set_leader(0);
