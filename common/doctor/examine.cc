@@ -251,7 +251,8 @@ class Examination {
         const std::string& planned = member.member.planned_name();
         Add(Finding::WARNING, "peer", member.member.id(),
             absl::StrCat(planned.empty() ? name : planned, " has been added and never started"),
-            "start it with the flags that member add printed, or take it back: cairn member remove " +
+            "start it with the flags that member add or member replace printed, or take it back: "
+            "cairn member remove " +
                 FormatId(member.member.id()));
       } else if (const uint64_t other = InPlaceOf(member); other != 0) {
         Add(Finding::WARNING, "peer", member.member.id(),
