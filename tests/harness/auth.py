@@ -91,6 +91,8 @@ class Method:
 class Caller:
     """A connection to one member, with each service as an attribute. Every call carries `token`, if that is set."""
 
+    deadline_seconds = PATIENCE_SECONDS
+
     def __init__(self, endpoint, token=None, credentials=None, options=()):
         self.endpoint = endpoint
         self.token = token
@@ -105,7 +107,7 @@ class Caller:
 
     def call_options(self):
         metadata = [("token", self.token)] if self.token else []
-        return {"metadata": metadata, "timeout": PATIENCE_SECONDS, "wait_for_ready": True}
+        return {"metadata": metadata, "timeout": self.deadline_seconds, "wait_for_ready": True}
 
     def send(self, path, request, parse=None):
         """Calls a method of any kind with one serialized request."""
@@ -238,7 +240,9 @@ def secured(program, members=1, flags=()):
 
 def send_http(endpoint, method, target, body=None, headers=None, source=1):
     """Sends a request from 127.0.0.`source` and returns its connection. A body that is a dict is sent as JSON."""
-    connection = http_connection(endpoint, timeout=PATIENCE_SECONDS, source_address=(f"127.0.0.{source}", 0))
+    # A bound socket keeps its port for a minute after it is closed, so many quick requests would use up all ports.
+    address = None if source == 1 else (f"127.0.0.{source}", 0)
+    connection = http_connection(endpoint, timeout=PATIENCE_SECONDS, source_address=address)
     connection.request(method, target, json.dumps(body) if isinstance(body, dict) else body, headers or {})
     return connection
 

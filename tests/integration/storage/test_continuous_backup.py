@@ -272,6 +272,7 @@ def test_a_member_that_cannot_confirm_its_state_sends_the_backup_away(server):
     with Cluster(server, flags=["--election-timeout=50000"]) as cluster:
         leader = cluster.leader()
         with Caller(cluster.endpoints[leader - 1]) as caller:
+            caller.deadline_seconds += 50  # The member waits for a whole election timeout before it ends the call.
             messages = caller.Admin.FollowLog.stream()
             assert next(messages).up_to_date
             cluster.members[leader].pause()
