@@ -59,12 +59,13 @@ def test_an_empty_list_removes_nothing(move):
     for folder in (move.folder / "consul", move.old.server.log_path.with_suffix("")):
         shutil.rmtree(folder, ignore_errors=True)
     move.old.server.start()
-    move.old.await_list("web", "copy of 10.0.1.1")
+    wait_until(lambda: "cairn-bridge has vanished" in bridge.log(), SECONDS, "the empty list", every=0.2)
     # A later write shows that the bridge has planned with the empty list.
     move.old.put("db", "10.0.0.9")
     move.new.await_list("db", "copy of 10.0.0.9")
     assert move.new.listed("web") == before
-    assert "cairn-bridge has vanished" in bridge.log()
+    # This wait comes last, because it can outlast the 20 s after which the bridge trusts the list again.
+    move.old.await_list("web", "copy of 10.0.1.1")
     move.old.put("web", "10.0.0.1")
     move.new.await_list("web", "10.0.1.1", "copy of 10.0.0.1")
 
