@@ -64,7 +64,7 @@ Json MemberToJson(const ClusterView& view, const v1::ClusterMember& member) {
   return json;
 }
 
-// The server's text advises a replacement, which is wrong once there is one.
+// The server advises replacing a member that it refuses. If the user has done that, give the next step.
 std::string DescribeProblem(const ClusterView& view, const v1::ClusterMember& member) {
   const bool has_replacement = std::any_of(view.members.begin(), view.members.end(), [&](const auto& other) {
     return other.replaces() == member.id();
