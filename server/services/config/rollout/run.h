@@ -33,6 +33,7 @@ struct RolloutRun {
   uint64_t Order(uint32_t tie_break, absl::Duration now) const;
   absl::Duration HealthyFor(absl::Duration now) const;
   absl::Duration HealthyOnTargetFor(absl::Duration now) const;
+  bool HasEndedOnTarget() const { return ended_at.has_value() && target_at.has_value(); }
 
   absl::Duration opened_at;  // of its first watch at this member
   bool is_start = false, is_older_than_rollout = false, only_fetches = false;

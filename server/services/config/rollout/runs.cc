@@ -53,6 +53,9 @@ class RolloutRuns::Tally {
       : owner_(owner), rollout_(rollout), counts_losses_(counts_losses), totals_(totals) {
     for (const auto& [member, said] : rollout.totals) {
       for (const auto& counts : said.namespaces()) starts_[counts.group()] += counts.started();
+      for (const auto& memory : said.progress().namespaces()) {
+        if (memory.had_canary()) remembered_.insert(memory.group());
+      }
       if (member == totals.member_id())
         continue;  // Its own answers are outdated if the run has left it since.
       elsewhere_.insert(said.returned().begin(), said.returned().end());
@@ -165,6 +168,7 @@ class RolloutRuns::Tally {
       next = keeps ? std::next(next) : record.runs.erase(next);
     }
     state_.runs += record.runs.size();
+    if (names_canaries_) CountEarlyEnds(record);
     if (names_canaries_ && !is_present) CountMissing(record);
     if (counts_losses_) CountInstance(record);
     if (record.rejection.has_value()) {
@@ -240,15 +244,24 @@ class RolloutRuns::Tally {
     }
   }
 
+  // The release may end a run before the first count, or before the leader has stored what that count showed.
+  // The namespace would then look as if it had no lasting client, and would need no proof.
+  void CountEarlyEnds(const Client& record) {
+    for (const auto& [hash, run] : record.runs) {
+      if (run.HasEndedOnTarget() && (run.counted == 0 || !remembered_.contains(record.group)))
+        run.CountAge(rollout_.bake_s, *run.ended_at, GroupOf(record.group));
+    }
+  }
+
   // Without the runs that have left, a restart loop would look healthy whenever its programs are down.
   void CountMissing(const Client& record) {
     bool has_left = false;
     for (const auto& [hash, run] : record.runs) {
-      if (!run.ended_at.has_value() || !run.target_at.has_value()) continue;
-      // The release may have ended it before the first count.
-      if (run.counted == 0) run.CountAge(rollout_.bake_s, *run.ended_at, GroupOf(record.group));
+      if (!run.HasEndedOnTarget()) continue;
       if (run.is_silent) return CountCanary(record, run, /*is_forgiven=*/false);
-      has_left = has_left || (!run.needs_restart && (judges_crashes_ || run.fate == Fate::kClosed));
+      // Until the leader has stored that the namespace had a canary, only this count can show it.
+      has_left = has_left || !remembered_.contains(record.group) ||
+                 (!run.needs_restart && (judges_crashes_ || run.fate == Fate::kClosed));
     }
     if (has_left) GroupOf(record.group).set_left(GroupOf(record.group).left() + 1);
   }
@@ -334,6 +347,7 @@ class RolloutRuns::Tally {
   const storage::RolloutSum sum_ = rollout_.RolloutTotals();
   bool has_candidates_ = false;
   std::set<uint64_t> missed_, returned_, elsewhere_, lost_selected_, unhealthy_before_;
+  std::set<uint64_t> remembered_;  // the groups for which the leader has stored that they had a canary
   absl::flat_hash_set<std::string> instance_ids_;
   std::map<std::string, std::string> rejections_;  // by key
   std::map<uint64_t, uint32_t> starts_;            // by group, at all members

@@ -322,13 +322,35 @@ TEST_F(RolloutCanariesTest, TheTimeToApplyBeginsWhenTheCanariesAreNamed) {
 
 // --- Harm ---
 
-TEST_F(RolloutCanariesTest, ClientsThatExitBeforeTheFirstCountAreMissed) {
+// The parameter is the time after the rollout's start, in seconds. The leader stores the first counts only after
+// a few of them.
+class RolloutEarlyExitTest : public RolloutCanariesTest, public testing::WithParamInterface<int> {};
+INSTANTIATE_TEST_SUITE_P(Seconds, RolloutEarlyExitTest, testing::Range(0, 6));
+
+TEST_P(RolloutEarlyExitTest, ClientsThatExitAreMissed) {
   JoinSeveral(4);
   Pass(20);
   Start(Baking(10));
+  Pass(GetParam());
   for (int i = 0; i < 4; ++i) Close(absl::StrCat("c", i));
   Pass(200);
   EXPECT_THAT(Rollout().reason(), HasSubstr("4 of 4 clients have left"));
+}
+
+TEST_P(RolloutEarlyExitTest, APlanThatDemandsARestartWaitsForASlowOne) {
+  JoinSeveral(1);
+  Pass(20);
+  v1::RolloutPlan plan = Baking(10);
+  plan.set_requires_restart(true);
+  StartRollout(Set({{"a", "2"}}), plan);
+  Live(GetParam(), /*needs_restart=*/true);
+  Close("c0");
+  Pass(60);
+  ASSERT_TRUE(Runs()) << Rollout().ShortDebugString();
+  Join("c0", "second");
+  Pass(30);
+  EXPECT_TRUE(IsCompleted()) << Rollout().ShortDebugString();
+  EXPECT_EQ(Rollout().reason(), "");
 }
 
 TEST_F(RolloutCanariesTest, ACutConnectionExcusesNoCrashAtAStart) {
