@@ -1,8 +1,10 @@
 """A pytest plugin that points kazoo's own tests at three members of cairn."""
 
+import signal
 import sys
 import types
 
+import kazoo_races
 import pytest
 from harness import find_server
 from harness import zookeeper as zk
@@ -12,13 +14,10 @@ for _name in ("OpenSSL", "jks"):
     sys.modules[_name] = types.ModuleType(_name)
 
 import kazoo.testing.harness  # noqa: E402
-from kazoo.client import KazooClient  # noqa: E402
 
 # cairn refuses reconfiguration, read-only mode and SASL. The TLS tests need the key stores.
 LEFT_OUT = ("TestReconfig", "TestReadOnlyMode", "SASL", "TestSSLClient", "TestBuildEnvironment")
-# These tests read a node that another session has just created. ZooKeeper promises to find it only after a sync,
-# because the reader's member can be behind.
-NEED_A_SYNC = ("test_lock_ephemeral",)
+TEST_SECONDS = 180
 
 
 class Server:
@@ -57,15 +56,18 @@ def _members():
 
 
 @pytest.fixture(autouse=True)
-def _sync_before_reads(request, monkeypatch):
-    get = KazooClient.get
+def _without_races(request, monkeypatch):
+    if remove_race := kazoo_races.REMEDIES.get(request.node.name):
+        remove_race(monkeypatch, request.cls)
 
-    def sync_and_get(client, path, watch=None):
-        client.sync(path)
-        return get(client, path, watch)
 
-    if request.node.name in NEED_A_SYNC:
-        monkeypatch.setattr(KazooClient, "get", sync_and_get)
+@pytest.fixture(autouse=True)
+def _time_limit():
+    """Many tests wait without a limit. The alarm repeats, because their clean-up can hang too."""
+    signal.signal(signal.SIGALRM, lambda *_: pytest.fail(f"the test has hung for {TEST_SECONDS} s"))
+    signal.setitimer(signal.ITIMER_REAL, TEST_SECONDS, TEST_SECONDS)
+    yield
+    signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def _runs_on_cairn(item):
