@@ -15,7 +15,7 @@ endfunction()
 #   Level         Preset `release`   Preset `local`   For
 #   HOT           -O2                -Os; GCC: -O2    Raft, the store, the wire, puts, gets, watches and heartbeats
 #   WARM          -O2                -O0              Other code whose speed matters in production
-#   COLD          -O1                -O0              The rest of a member, the agent and the continuous backup
+#   COLD          -O1                -O0              The rest of a member, the agent, backups and large commands
 #   UNOPTIMISED   -O0                -O0              Code that no member runs, and that mostly waits
 function(cairn_optimise target level)
   set(header ${cairn_precompiled})

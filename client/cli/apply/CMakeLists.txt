@@ -1,5 +1,5 @@
 # `cairn apply` and `cairn export`: read a folder, read the cluster, plan, check, write.
-cairn_library(cairn_cli_apply UNOPTIMISED
+cairn_library(cairn_cli_apply COLD
   SOURCES apply_command.cc cluster_state.cc config_plan.cc content.cc counter.cc export_command.cc file_parts.cc
           folder_files.cc folder_reader.cc folder_writer.cc ownership.cc plan_check.cc plan_run.cc plan_text.cc rights.cc
           rights_plan.cc rights_reader.cc
