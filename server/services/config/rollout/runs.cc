@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "server/services/config/limits.h"
+#include "server/services/config/rollout/canaries.h"
 
 namespace cairn::server {
 namespace {
@@ -53,9 +54,6 @@ class RolloutRuns::Tally {
       : owner_(owner), rollout_(rollout), counts_losses_(counts_losses), totals_(totals) {
     for (const auto& [member, said] : rollout.totals) {
       for (const auto& counts : said.namespaces()) starts_[counts.group()] += counts.started();
-      for (const auto& memory : said.progress().namespaces()) {
-        if (memory.had_canary()) remembered_.insert(memory.group());
-      }
       if (member == totals.member_id())
         continue;  // Its own answers are outdated if the run has left it since.
       elsewhere_.insert(said.returned().begin(), said.returned().end());
@@ -70,6 +68,7 @@ class RolloutRuns::Tally {
 
   void CountAll(const std::vector<RolloutClient>& clients) {
     if (++state_.counts == 1) state_.missed_start = rollout_.totals.contains(totals_.member_id());
+    if (names_canaries_ && rollout_.totals.contains(totals_.member_id())) NoteStoredGroups();
     for (const RolloutClient& client : clients) CountPresent(client);
     state_.runs = state_.rejections = 0;
     for (auto next = state_.clients.begin(); next != state_.clients.end();)
@@ -95,6 +94,17 @@ class RolloutRuns::Tally {
   }
   void NoteSelected(uint64_t client) {
     if (sum_.IsLost(client)) lost_selected_.insert(client);
+  }
+
+  // The leader stores what the members' counts show only some seconds after they have reached the log.
+  void NoteStoredGroups() {
+    std::vector<const internal::ConfigTotals*> all;
+    for (const auto& [member, said] : rollout_.totals) all.push_back(&said);
+    const RolloutGroups shown(all);
+    for (const internal::ConfigRunMemory& stored : rollout_.RolloutProgress().namespaces()) {
+      if (stored.had_canary() && stored.size() == shown.by_hash.at(stored.group()).memory.size())
+        state_.stored_groups.insert(stored.group());
+    }
   }
 
   void CountPresent(const RolloutClient& client) {
@@ -244,13 +254,21 @@ class RolloutRuns::Tally {
     }
   }
 
-  // The release may end a run before the first count, or before the leader has stored what that count showed.
-  // The namespace would then look as if it had no lasting client, and would need no proof.
+  // The release may end a run before the leader has stored a count that includes it. The namespace would then
+  // look smaller, or as if it needed no proof.
   void CountEarlyEnds(const Client& record) {
+    internal::ConfigRunCounts ended, present;
     for (const auto& [hash, run] : record.runs) {
-      if (run.HasEndedOnTarget() && (run.counted == 0 || !remembered_.contains(record.group)))
-        run.CountAge(rollout_.bake_s, *run.ended_at, GroupOf(record.group));
+      if (run.counted == state_.counts) run.CountAge(rollout_.bake_s, now_, present);
+      if (run.HasEndedOnTarget() && (run.counted == 0 || !state_.stored_groups.contains(record.group)))
+        run.CountAge(rollout_.bake_s, *run.ended_at, ended);
     }
+    // All runs with one id are one client.
+    const bool adds_steady = ended.steady() > 0 && present.steady() == 0;
+    if (!adds_steady && ended.lasting() == 0) return;
+    internal::ConfigRunCounts& counts = GroupOf(record.group);
+    counts.set_steady(counts.steady() + adds_steady);
+    counts.set_lasting(counts.lasting() + (ended.lasting() > 0));
   }
 
   // Without the runs that have left, a restart loop would look healthy whenever its programs are down.
@@ -260,7 +278,7 @@ class RolloutRuns::Tally {
       if (!run.HasEndedOnTarget()) continue;
       if (run.is_silent) return CountCanary(record, run, /*is_forgiven=*/false);
       // Until the leader has stored that the namespace had a canary, only this count can show it.
-      has_left = has_left || !remembered_.contains(record.group) ||
+      has_left = has_left || !state_.stored_groups.contains(record.group) ||
                  (!run.needs_restart && (judges_crashes_ || run.fate == Fate::kClosed));
     }
     if (has_left) GroupOf(record.group).set_left(GroupOf(record.group).left() + 1);
@@ -347,7 +365,6 @@ class RolloutRuns::Tally {
   const storage::RolloutSum sum_ = rollout_.RolloutTotals();
   bool has_candidates_ = false;
   std::set<uint64_t> missed_, returned_, elsewhere_, lost_selected_, unhealthy_before_;
-  std::set<uint64_t> remembered_;  // the groups for which the leader has stored that they had a canary
   absl::flat_hash_set<std::string> instance_ids_;
   std::map<std::string, std::string> rejections_;  // by key
   std::map<uint64_t, uint32_t> starts_;            // by group, at all members

@@ -12,6 +12,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -72,6 +73,8 @@ class RolloutRuns final : public RolloutObserver {
     absl::Duration began_at;
     std::map<uint64_t, Client> clients = {};
     std::map<uint64_t, uint32_t> dead_fetchers = {};  // by group
+    // The leader has stored that these groups had a canary, and a size that includes this member's clients.
+    std::set<uint64_t> stored_groups = {};
     uint64_t counts = 0;
     size_t rejections = 0, runs = 0;
     bool had_clients = false, was_applied = false;

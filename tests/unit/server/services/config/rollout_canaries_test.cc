@@ -337,6 +337,46 @@ TEST_P(RolloutEarlyExitTest, ClientsThatExitAreMissed) {
   EXPECT_THAT(Rollout().reason(), HasSubstr("4 of 4 clients have left"));
 }
 
+TEST_P(RolloutEarlyExitTest, ClientsThatExitAreMissedIfAnotherMemberCountsFirst) {
+  JoinSeveral(3);
+  Pass(20);
+  Start(Baking(10));
+  internal::ConfigTotals totals;
+  internal::ConfigRunCounts& counts = *totals.add_namespaces();
+  counts.set_group(ConfigGroupHash(kShop));
+  counts.set_clients(1);
+  counts.set_steady(1);
+  counts.set_canaries(1);
+  OtherMemberSays(totals);
+  Pass(GetParam());
+  for (int i = 0; i < 3; ++i) Close(absl::StrCat("c", i));
+  Pass(200);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("3 of 4 clients have left"));
+}
+
+TEST_P(RolloutEarlyExitTest, WorkersThatShareAnIdCanBeReplaced) {
+  const auto start_workers = [this](const std::string& generation) {
+    for (const char* number : {"1", "2", "3"}) {
+      v1::ConfigClientIdentity identity = Identity("host", "yes");
+      identity.set_run_id(generation + number);
+      Watch(clients_[generation + number], identity);
+      Report("host", clients_[generation + number].version);
+    }
+  };
+  start_workers("old");
+  Pass(20);
+  StartRollout(Set({{"a", "2"}}), Baking(10));
+  Report("host", clients_["old1"].version);
+  Pass(GetParam());
+  start_workers("new");
+  for (const char* run_id : {"old1", "old2", "old3"}) {
+    SayClosing("host", run_id);
+    clients_.erase(run_id);
+  }
+  Pass(60);
+  EXPECT_TRUE(IsCompleted()) << Rollout().ShortDebugString();
+}
+
 TEST_P(RolloutEarlyExitTest, APlanThatDemandsARestartWaitsForASlowOne) {
   JoinSeveral(1);
   Pass(20);

@@ -44,11 +44,11 @@ class RolloutClockTest : public ConfigServiceTest {
   void JoinSeveral(int count) {
     for (int i = 0; i < count; ++i) Join(absl::StrCat("c", i));
   }
-  void SayClosing(const std::string& id) {
+  void SayClosing(const std::string& id, const std::string& run_id = "first") {
     v1::ReportConfigRequest request;
     request.set_namespace_(kShop);
     request.set_client_id(id);
-    request.set_run_id("first");
+    request.set_run_id(run_id);
     request.set_closing(true);
     ASSERT_TRUE(Call(&Config::Report, request).ok());
   }
