@@ -18,8 +18,9 @@ namespace {
 // etcd's.
 constexpr size_t kEnvelopeBytes = 64;
 
-// Calls under way when the member stops may take so long; streams are ended at once.
-constexpr absl::Duration kShutdownGrace = absl::Seconds(1);
+// A member that stops waits this long for the calls in progress, which covers a slow disk or an election.
+// Watches and long polls end at once.
+constexpr absl::Duration kShutdownGrace = absl::Seconds(5);
 
 Build OwnBuild() { return {storage::kNewestLevel, kVersion}; }
 

@@ -149,6 +149,29 @@ def test_sigterm_with_calls_and_streams_open_ends_with_0(cluster):
         assert ended.value.code() == grpc.StatusCode.UNAVAILABLE
 
 
+@pytest.mark.parametrize("gets_quorum", [True, False])
+def test_sigterm_waits_for_a_slow_write_but_not_for_ever(server, gets_quorum):
+    with Cluster(server, flags=["--election-timeout=5000"]) as cluster:
+        stopping = (cluster.leader() + 1) % 3
+        member = cluster.members[stopping]
+        others = [each for each in cluster.members if each is not member]
+        with cluster.connect(stopping) as client:
+            client.KV.Put(cluster.api.PutRequest(key=b"a"), timeout=30)
+            for each in others:
+                each.pause()
+            put = client.KV.Put.future(cluster.api.PutRequest(key=b"a", value=b"slow"), timeout=60)
+            # Calls on one connection arrive in order, so the member has the put after this one.
+            client.KV.Range(cluster.api.RangeRequest(key=b"a", serializable=True), timeout=30)
+            member.process.terminate()
+            wait_for_line(member, "stopping")
+            if gets_quorum:
+                time.sleep(1.5)  # allowed-sleep: the others are slow
+                for each in others:
+                    each.resume()
+            assert put.code() == (grpc.StatusCode.OK if gets_quorum else grpc.StatusCode.UNAVAILABLE)
+            assert member.process.wait(30) == 0
+
+
 def test_sigterm_lets_an_http_answer_under_way_come_whole(server):
     value = os.urandom(8 << 20)  # the kernel takes no more than half of it before somebody reads
     with Cluster(server, members=1, flags=[f"--max-request-bytes={10 << 20}"]) as cluster:
