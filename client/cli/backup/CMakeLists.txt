@@ -1,5 +1,5 @@
 # The commands of `cairn snapshot` and `cairn backup`.
-cairn_library(cairn_cli_backup UNOPTIMISED
+cairn_library(cairn_cli_backup COLD
   SOURCES backup_command.cc copies.cc copy_command.cc repository.cc restic.cc snapshot_command.cc
   LINK cairn_backup_copying cairn_cli cairn_offline)
 
