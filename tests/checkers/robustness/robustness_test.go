@@ -77,6 +77,7 @@ func TestHistory(t *testing.T) {
 	require.True(t, parent.Scan())
 
 	persisted := persistedRequests(t, log, filepath.Join(*folder, "log.json"))
+	narrowCalls(history)
 	settings := validate.Config{ExpectRevisionUnique: load.ExpectUniqueRevision()}
 	result := validate.ValidateAndReturnVisualize(log, settings, history, persisted, *checkLimit)
 	if result.Linearization.Status != validate.Success {
