@@ -108,6 +108,22 @@ def test_a_file_needs_a_restart_until_its_program_has_started_on_that_text(cairn
     assert "1 running (1 needing a restart)" in cairn("config", "describe", name)
 
 
+def test_a_plan_that_requires_a_restart_waits_if_its_client_stops_right_after_the_first_count(cairn, agent):
+    name = "acme/prod/stops"
+
+    def status():
+        return cairn.json("config", "rollout", "status", name)["rollout"]
+
+    cairn("config", "set", name, "pool", "5")
+    start_agent(agent, name, **{"start-marker": str(agent.path / "pid")})
+    wait_until(lambda: cairn.json("config", "clients", name)["clients"][0]["watching_ms"] > 2000, SECONDS, "a bake")
+    roll_out(cairn, name, "--bake", "2s", "--require-restart")
+    wait_until(lambda: status()["applied"] == 1, SECONDS, "the first count")
+    agent.stop()
+    wait_until(lambda: status()["state"] != "running" or "have left" in status()["concern"], SECONDS, "a verdict", 0.2)
+    assert status()["state"] == "running"
+
+
 def test_the_agent_refuses_the_health_of_a_service_that_it_lacks(agent, cli):
     (agent.path / "template").write_text("text")
     agent.write(f"files: [{{config: a/b/c, template: {agent.path}/template, target: /target, health-of: shop}}]\n")
