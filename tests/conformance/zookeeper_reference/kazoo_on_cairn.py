@@ -57,8 +57,9 @@ def _members():
 
 @pytest.fixture(autouse=True)
 def _without_races(request, monkeypatch):
-    if remove_race := kazoo_races.REMEDIES.get(request.node.name):
-        remove_race(monkeypatch, request.cls)
+    for name in (request.node.name, f"{request.cls.__name__}.{request.node.name}"):
+        if name in kazoo_races.REMEDIES:
+            kazoo_races.REMEDIES[name](monkeypatch, request.cls)
 
 
 @pytest.fixture(autouse=True)

@@ -84,10 +84,11 @@ def drop_before_the_answer(monkeypatch, _):
     monkeypatch.setattr(ConnectionHandler, "_send_request", send_and_drop)
 
 
+# A name with a class leaves out that test's variants for gevent and eventlet, whose green threads take turns.
 REMEDIES = {
     "test_lock_ephemeral": sync_before_reads,
-    "test_lock": show_each_release,
-    "test_rw_lock": show_each_release,
-    "test_handle_session_loss": remember_the_wake_up,
-    "test_connection_dropped": drop_before_the_answer,
+    "KazooLockTests.test_lock": show_each_release,
+    "KazooLockTests.test_rw_lock": show_each_release,
+    "TestSemaphore.test_handle_session_loss": remember_the_wake_up,
+    "TestConnectionDrop.test_connection_dropped": drop_before_the_answer,
 }
