@@ -15,13 +15,21 @@ import (
 // A later start only removes possible orders. So a mistake here can fail a legal history, but cannot pass another.
 func narrowCalls(history []report.ClientReport) {
 	byRevision := groupByRevision(allCalls(history), watchedPuts(history))
+	starts := map[*porcupine.Operation]int64{}
 	var latestStart int64
 	for _, revision := range slices.Sorted(maps.Keys(byRevision)) {
 		earliest := latestStart + 1
 		for _, each := range byRevision[revision] {
-			each.startFrom(earliest)
-			latestStart = max(latestStart, each.times.Call)
+			if each.response.Error == "" && each.times.Return <= earliest {
+				return // The history is not legal. It stays as it is, for the checker to explain.
+			}
+			starts[each.times] = max(each.times.Call, earliest)
+			latestStart = max(latestStart, starts[each.times])
 		}
+	}
+	for times, start := range starts {
+		// Only the end of a failed write can move. The checker ignores it, but demands that it follows the start.
+		times.Call, times.Return = start, max(times.Return, start+1)
 	}
 }
 
@@ -29,17 +37,6 @@ type call struct {
 	times    *porcupine.Operation
 	request  model.EtcdRequest
 	response model.MaybeEtcdResponse
-}
-
-func (c call) startFrom(earliest int64) {
-	if c.response.Error != "" {
-		// The checker ignores the end of a failed write, but demands that it follows the start.
-		c.times.Return = max(c.times.Return, earliest+1)
-	}
-	// A call that had ended by then is not legal. It stays as it is, for the checker to find.
-	if earliest < c.times.Return {
-		c.times.Call = max(c.times.Call, earliest)
-	}
 }
 
 func allCalls(history []report.ClientReport) (calls []call) {
