@@ -50,8 +50,8 @@ cairn_program(cairnd_mutated COLD
 
 # The files with the tests that mutations.toml names as `script`.
 set(scripts raft/scenario_test.cc server/core/node/leases_test.cc server/core/node/membership_scenes_test.cc
-            server/services/listing/expiry_verdict_test.cc storage/mvcc/cluster_changes_test.cc
-            storage/mvcc/store_test.cc storage/tables/zookeeper/node_writes_test.cc)
+            server/services/config/rollout_clock_test.cc server/services/listing/expiry_verdict_test.cc
+            storage/mvcc/cluster_changes_test.cc storage/mvcc/store_test.cc storage/tables/zookeeper/node_writes_test.cc)
 list(TRANSFORM scripts PREPEND ${CMAKE_SOURCE_DIR}/tests/unit/)
 cairn_test_program(scripts_mutated)
 target_sources(scripts_mutated PRIVATE bug_from_environment.cc ${scripts})
