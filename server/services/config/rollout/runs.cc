@@ -98,11 +98,17 @@ class RolloutRuns::Tally {
 
   // The leader stores what the members' counts show only some seconds after they have reached the log.
   void NoteStoredGroups() {
+    const auto is_new = [this](const internal::ConfigRunMemory& stored) {
+      return stored.had_canary() && !state_.stored_groups.contains(stored.group());
+    };
+    const auto& memories = rollout_.RolloutProgress().namespaces();
+    if (absl::c_none_of(memories, is_new)) return;
     std::vector<const internal::ConfigTotals*> all;
+    all.reserve(rollout_.totals.size());
     for (const auto& [member, said] : rollout_.totals) all.push_back(&said);
     const RolloutGroups shown(all);
-    for (const internal::ConfigRunMemory& stored : rollout_.RolloutProgress().namespaces()) {
-      if (stored.had_canary() && stored.size() == shown.by_hash.at(stored.group()).memory.size())
+    for (const internal::ConfigRunMemory& stored : memories) {
+      if (is_new(stored) && stored.size() == shown.by_hash.at(stored.group()).memory.size())
         state_.stored_groups.insert(stored.group());
     }
   }
@@ -257,11 +263,17 @@ class RolloutRuns::Tally {
   // The release may end a run before the leader has stored a count that includes it. The namespace would then
   // look smaller, or as if it needed no proof.
   void CountEarlyEnds(const Client& record) {
+    const auto has_ended_early = [&](const auto& entry) {
+      return entry.second.HasEndedOnTarget() &&
+             (entry.second.counted == 0 || !state_.stored_groups.contains(record.group));
+    };
+    if (absl::c_none_of(record.runs, has_ended_early)) return;
     internal::ConfigRunCounts ended, present;
-    for (const auto& [hash, run] : record.runs) {
-      if (run.counted == state_.counts) run.CountAge(rollout_.bake_s, now_, present);
-      if (run.HasEndedOnTarget() && (run.counted == 0 || !state_.stored_groups.contains(record.group)))
-        run.CountAge(rollout_.bake_s, *run.ended_at, ended);
+    for (const auto& entry : record.runs) {
+      const RolloutRun& run = entry.second;
+      if (run.counted == state_.counts || has_ended_early(entry))
+        run.CountAge(rollout_.bake_s, run.ended_at.value_or(now_),
+                     run.ended_at.has_value() ? ended : present);
     }
     // All runs with one id are one client.
     const bool adds_steady = ended.steady() > 0 && present.steady() == 0;

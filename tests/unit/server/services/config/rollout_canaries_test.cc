@@ -322,8 +322,8 @@ TEST_F(RolloutCanariesTest, TheTimeToApplyBeginsWhenTheCanariesAreNamed) {
 
 // --- Harm ---
 
-// The parameter is the time after the rollout's start, in seconds. The leader stores the first counts only after
-// a few of them.
+// The parameter is the time after the rollout's start, in seconds. The leader stores the first counts only
+// after a few of them.
 class RolloutEarlyExitTest : public RolloutCanariesTest, public testing::WithParamInterface<int> {};
 INSTANTIATE_TEST_SUITE_P(Seconds, RolloutEarlyExitTest, testing::Range(0, 6));
 
