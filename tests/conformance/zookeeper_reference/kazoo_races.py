@@ -84,7 +84,8 @@ def drop_before_the_answer(monkeypatch, _):
     monkeypatch.setattr(ConnectionHandler, "_send_request", send_and_drop)
 
 
-# A name with a class leaves out that test's variants for gevent and eventlet, whose green threads take turns.
+# A key with a class name matches only that class. The variants for gevent and eventlet must not get these remedies,
+# because they use green threads.
 REMEDIES = {
     "test_lock_ephemeral": sync_before_reads,
     "KazooLockTests.test_lock": show_each_release,

@@ -160,7 +160,7 @@ def test_sigterm_waits_for_a_slow_write_but_not_for_ever(server, gets_quorum):
             for each in others:
                 each.pause()
             put = client.KV.Put.future(cluster.api.PutRequest(key=b"a", value=b"slow"), timeout=60)
-            # Calls on one connection arrive in order, so the member has the put after this one.
+            # Calls on one connection arrive in order. When this read returns, the member has received the put.
             client.KV.Range(cluster.api.RangeRequest(key=b"a", serializable=True), timeout=30)
             member.process.terminate()
             wait_for_line(member, "stopping")

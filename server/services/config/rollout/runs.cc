@@ -96,7 +96,8 @@ class RolloutRuns::Tally {
     if (sum_.IsLost(client)) lost_selected_.insert(client);
   }
 
-  // The leader stores what the members' counts show only some seconds after they have reached the log.
+  // Notes each namespace whose stored size includes this member's clients. The leader stores a size only some
+  // seconds after the members have reported their counts.
   void NoteStoredGroups() {
     const auto is_new = [this](const internal::ConfigRunMemory& stored) {
       return stored.had_canary() && !state_.stored_groups.contains(stored.group());
@@ -260,8 +261,8 @@ class RolloutRuns::Tally {
     }
   }
 
-  // The release may end a run before the leader has stored a count that includes it. The namespace would then
-  // look smaller, or as if it needed no proof.
+  // Adds a client to the namespace's size if it has ended before the leader could store that size. Otherwise
+  // a release that ends all clients at once would leave a size of zero, and would need no proof.
   void CountEarlyEnds(const Client& record) {
     const auto has_ended_early = [&](const auto& entry) {
       return entry.second.HasEndedOnTarget() &&
@@ -289,7 +290,7 @@ class RolloutRuns::Tally {
     for (const auto& [hash, run] : record.runs) {
       if (!run.HasEndedOnTarget()) continue;
       if (run.is_silent) return CountCanary(record, run, /*is_forgiven=*/false);
-      // Until the leader has stored that the namespace had a canary, only this count can show it.
+      // Report every ended run at first, so that the leader learns that the namespace had a canary.
       has_left = has_left || !state_.stored_groups.contains(record.group) ||
                  (!run.needs_restart && (judges_crashes_ || run.fate == Fate::kClosed));
     }
