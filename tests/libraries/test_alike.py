@@ -11,7 +11,7 @@ import subprocess
 
 import logins
 import pytest
-from drivers import NAMES, PATIENCE, Drivers
+from drivers import NAMES, PATIENCE, Drivers, connections_to
 from harness import wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import OK, AuthCluster, grant, outcome, password_of, revoke, secured
@@ -186,13 +186,6 @@ def test_clients_start_with_a_random_member(three, start):
     wait_until(lambda: min(members_in_use()) > 1, PATIENCE, "each library's watches at several members", every=0.1)
 
 
-def connections_to(cluster, process):
-    """Returns the local addresses."""
-    ports = " or ".join(f"dport = :{endpoint.rpartition(':')[2]}" for endpoint in cluster.endpoints)
-    lines = run(["ss", "-Htnp", "state", "established", f"( {ports} )"]).splitlines()
-    return [line.split()[2] for line in lines if f"pid={process.pid}," in line]
-
-
 @pytest.fixture
 def patient_three(server):
     """An election would move clients away from their first member before a test has counted them there."""
@@ -208,18 +201,20 @@ def test_each_client_has_one_connection_and_returns_to_its_member_after_a_rollin
     def spread():
         return collections.Counter(watch.member_id for watch in subscribers_of(three.caller(), "crowd"))
 
-    def connections():
-        return {library: len(connections_to(three, process)) for library, process in drivers.processes.items()}
+    def have_one_connection_each():
+        found = {library: len(connections_to(three, process)) for library, process in drivers.processes.items()}
+        assert found == dict.fromkeys(NAMES, each)
+        return True
 
     # The list of subscribers leaves out a member that stalls.
     before = wait_until(lambda: (found := spread()).total() == 3 * each and found, PATIENCE, "all watches", every=0.2)
     assert len(before) == 3
-    assert connections() == dict.fromkeys(NAMES, each)
+    assert have_one_connection_each()
     for member in three.members:
         member.terminate()
         three.start()
     wait_until(lambda: spread() == before, PATIENCE, "the return of all watches", every=0.2)
-    wait_until(lambda: connections() == dict.fromkeys(NAMES, each), PATIENCE, "one connection each", every=0.2)
+    wait_until(have_one_connection_each, PATIENCE, "one connection each", every=0.2)
     drivers.expect("crowd_lists", fewest=3 * each, stale=0)
 
 

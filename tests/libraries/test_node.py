@@ -8,6 +8,7 @@ import subprocess
 import logins
 import pytest
 import syncs
+from drivers import PATIENCE, connections_to
 from harness import Cluster, Conversation, node, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import password_of
@@ -75,6 +76,29 @@ def test_a_cache_file_is_replaced_durably(project, single, tmp_path):
     command = [*syncs.traced(tmp_path / "trace"), "node", "--input-type=module", "-e", code]
     node.run(command, project.directory, env=environment(single, COPY=tmp_path / "copy"))
     wait_until(lambda: syncs.is_replaced_durably(tmp_path / "trace", tmp_path), 60, "the sync of the directory")
+
+
+def test_a_client_that_closes_right_after_its_first_call_leaves_no_connection(project, single):
+    """Each client closes one step later than the one before, but all within one turn of the event loop."""
+    code = """
+        import { Cairn } from "cairn-client";
+        for (let steps = 0; steps < 20; steps++) {
+          const cairn = new Cairn();
+          cairn.discover("unused").catch(() => {});
+          for (let step = 0; step < steps; step++) await null;
+          await cairn.close();
+        }
+        // Connections of the earlier clients would be open by the time that this one has its answer.
+        const last = new Cairn({ timeoutMs: 60_000 });
+        await last.discover("unused");
+        await last.close();
+        console.log("closed");
+        process.stdin.resume();"""
+    options = {"cwd": project.directory, "env": environment(single), "stdin": subprocess.PIPE, "text": True}
+    with subprocess.Popen(["node", "--input-type=module", "-e", code], stdout=subprocess.PIPE, **options) as program:
+        assert program.stdout.readline() == "closed\n"
+        wait_until(lambda: not connections_to(single, program), PATIENCE, "the end of all connections", every=0.1)
+        assert program.poll() is None
 
 
 def test_the_grpc_resolver_follows_a_service_while_a_member_is_killed(scenario, server):

@@ -90,8 +90,11 @@ export class Member {
   }
 
   close(): void {
-    this.#client?.close();
+    const client = this.#client;
     this.#client = undefined;
+    // grpc-js passes an IP address to a new channel through setImmediate, even if the channel is closed by then.
+    // The closed channel would then connect, and nothing could end that connection.
+    if (client) setImmediate(() => client.close());
   }
 
   #connect(): grpc.Client {
