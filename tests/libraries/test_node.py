@@ -14,7 +14,7 @@ from harness.api import SOURCE_ROOT
 from harness.auth import password_of
 from harness.cluster import free_port
 from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth, pair_files
-from projects import node_project
+from projects import ENVIRONMENT, node_project
 
 
 @pytest.fixture(scope="module")
@@ -99,6 +99,29 @@ def test_a_client_that_closes_right_after_its_first_call_leaves_no_connection(pr
         assert program.stdout.readline() == "closed\n"
         wait_until(lambda: not connections_to(single, program), PATIENCE, "the end of all connections", every=0.1)
         assert program.poll() is None
+
+
+def test_an_attempt_that_was_refused_does_not_connect_after_the_client_has_closed(project):
+    """grpc-js repeats an attempt after about a second. The witness repeats its own after two, so it connects last."""
+    code = """
+        import { createServer } from "node:http2";
+        import { promisify } from "node:util";
+        import { Client, credentials } from "@grpc/grpc-js";
+        import { Cairn } from "cairn-client";
+        const address = `127.0.0.1:${process.env.PORT}`;
+        const cairn = new Cairn({ endpoints: [address], timeoutMs: 200, onError() {} });
+        await cairn.discover("unused").catch(() => {});
+        await cairn.close();
+        const options = { "grpc.initial_reconnect_backoff_ms": 2000 };
+        const witness = new Client(address, credentials.createInsecure(), options);
+        await new Promise((refused) => witness.makeUnaryRequest("/a/b", Buffer.from, String, "", refused));
+        let connections = 0;
+        createServer().on("connection", () => connections++).listen(process.env.PORT, "127.0.0.1");
+        await promisify(witness.waitForReady.bind(witness))(Date.now() + 60_000);
+        console.log(connections);
+        process.exit();"""
+    variables = ENVIRONMENT | {"PORT": str(free_port())}
+    assert node.run(["node", "--input-type=module", "-e", code], project.directory, env=variables) == "1\n"
 
 
 def test_the_grpc_resolver_follows_a_service_while_a_member_is_killed(scenario, server):
