@@ -17,6 +17,8 @@
 #include "server/wire/rpc/compression.h"
 #include "server/wire/rpc/request_shape.h"
 #include "server/wire/rpc/server.h"
+// stream.h must come first in a joint build: the function Frame of wire.h hides its struct Frame.
+#include "server/wire/rpc/stream.h"
 #include "tests/fuzz/target.h"
 #include "tests/unit/server/wire/rpc/wire.h"
 
