@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import re
 import subprocess
 
@@ -13,7 +14,7 @@ from harness import Cluster, Conversation, node, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import password_of
 from harness.cluster import free_port
-from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth, pair_files
+from harness.tls import ROOT_PASSWORD, Authority, TlsCluster, enable_auth, pair_files
 from projects import ENVIRONMENT, node_project
 
 
@@ -31,6 +32,12 @@ def single(server):
 def environment(cluster, **more):
     inherited = {name: value for name, value in os.environ.items() if not name.startswith(("CAIRN_", "ETCDCTL_"))}
     return {**inherited, "CAIRN_ENDPOINTS": ",".join(cluster.endpoints), **{k: str(v) for k, v in more.items()}}
+
+
+def sockets_of(process):
+    """`ss` does not list a socket that the other side has reset."""
+    targets = [os.readlink(descriptor) for descriptor in pathlib.Path(f"/proc/{process.pid}/fd").iterdir()]
+    return [target for target in targets if target.startswith("socket:")]
 
 
 @pytest.fixture
@@ -122,6 +129,61 @@ def test_an_attempt_that_was_refused_does_not_connect_after_the_client_has_close
         process.exit();"""
     variables = ENVIRONMENT | {"PORT": str(free_port())}
     assert node.run(["node", "--input-type=module", "-e", code], project.directory, env=variables) == "1\n"
+
+
+@pytest.mark.parametrize("fault", ["expired certificate", "frozen member"])
+def test_handshakes_that_do_not_succeed_leave_no_socket(project, server, fault):
+    code = """
+        import { Cairn } from "cairn-client";
+        const cairn = new Cairn({ timeoutMs: 1000, onError() {} });
+        const outcome = await cairn.discover("unused").then(() => "answered", () => "failed");
+        await cairn.close();
+        console.log(outcome);
+        process.stdin.resume();"""
+    with TlsCluster(server, members=1) as cluster:
+        member = cluster.members[0]
+        own = cluster.ca.issue("root", usage="clientAuth", expired=fault == "expired certificate")
+        if fault == "frozen member":
+            member.pause()
+        variables = environment(cluster, CAIRN_CACERT=cluster.trusted, CAIRN_CERT=own.cert, CAIRN_KEY=own.key)
+        options = {"cwd": project.directory, "env": variables, "stdin": subprocess.PIPE, "text": True}
+        with subprocess.Popen(["node", "--input-type=module", "-e", code], stdout=subprocess.PIPE, **options) as program:
+            try:
+                assert program.stdout.readline() == "failed\n"
+                wait_until(lambda: not sockets_of(program), PATIENCE, "the end of all sockets", every=0.1)
+                program.stdin.close()
+                assert program.wait(PATIENCE) == 0
+            finally:
+                program.kill()
+                member.resume()
+
+
+@pytest.mark.parametrize("uses_tls", [False, True])
+def test_a_call_in_progress_outlives_its_channel(project, tmp_path, uses_tls):
+    """The stand-in for a member answers only after the client has closed the channel."""
+    code = """
+        import { readFileSync } from "node:fs";
+        import { createSecureServer, createServer } from "node:http2";
+        import { Cairn } from "cairn-client";
+        const { CAIRN_CACERT, CERT, KEY, PORT } = process.env;
+        const member = CAIRN_CACERT
+          ? createSecureServer({ cert: readFileSync(CERT), key: readFileSync(KEY) })
+          : createServer();
+        const cairn = new Cairn({ endpoints: [`127.0.0.1:${PORT}`], timeoutMs: 60_000 });
+        member.listen(PORT, "127.0.0.1").on("stream", async (stream) => {
+          await cairn.close();
+          for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+          stream.respond({ "content-type": "application/grpc" }, { waitForTrailers: true });
+          stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": 0 }));
+          stream.end(Buffer.alloc(5));
+        });
+        console.log(await cairn.discover("unused"));
+        process.exit();"""
+    authority = Authority(tmp_path / "ca")
+    own = authority.issue("member", ["127.0.0.1"])
+    variables = {"PORT": free_port(), "CERT": own.cert, "KEY": own.key, "CAIRN_CACERT": authority.cert if uses_tls else ""}
+    variables = ENVIRONMENT | {name: str(value) for name, value in variables.items()}
+    assert node.run(["node", "--input-type=module", "-e", code], project.directory, env=variables) == "[]\n"
 
 
 def test_the_grpc_resolver_follows_a_service_while_a_member_is_killed(scenario, server):

@@ -2,9 +2,10 @@ import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { checkServerIdentity } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
-import { CairnError, closedError, messageOf, toCairnError } from "./errors.js";
+import { CairnError, messageOf, toCairnError } from "./errors.js";
 import { proxyFor } from "./proxy.js";
 import type { Endpoint, TlsFiles } from "./settings.js";
+import { closingItsSockets } from "./sockets.js";
 import { api, type Method } from "./wire.js";
 
 const CHANNEL_OPTIONS: grpc.ChannelOptions = {
@@ -20,24 +21,6 @@ function metadataOf(token: string, needsLeader: boolean): grpc.Metadata {
   if (token) metadata.set("token", token);
   if (needsLeader) metadata.set("hasleader", "true");
   return metadata;
-}
-
-/**
- * After a failed attempt to connect, grpc-js makes one more, even if the channel is closed by then. Nothing could end
- * that connection. Each attempt first waits for the credentials' connector, so a destroyed connector refuses it.
- */
-function refusingLateAttempts(credentials: grpc.ChannelCredentials): grpc.ChannelCredentials {
-  const create = credentials._createSecureConnector;
-  credentials._createSecureConnector = (...parameters) => {
-    const connector = create.apply(credentials, parameters);
-    const destroy = connector.destroy;
-    connector.destroy = () => {
-      connector.waitForReady = () => Promise.reject(closedError());
-      destroy.call(connector);
-    };
-    return connector;
-  };
-  return credentials;
 }
 
 /** The connection to one member. */
@@ -124,7 +107,7 @@ export class Member {
     // On a thin link, the answer to a ping waits behind other answers.
     const ping = { "grpc.keepalive_timeout_ms": Math.min(Math.max(Math.round(this.timeoutMs / 2), 5_000), 60_000) };
     const options = { ...CHANNEL_OPTIONS, ...name, ...proxy, ...ping };
-    this.#client = new grpc.Client(`dns:${address}`, refusingLateAttempts(this.#credentials()), options);
+    this.#client = new grpc.Client(`dns:${address}`, closingItsSockets(this.#credentials()), options);
     this.#openedAt = performance.now();
     return this.#client;
   }
