@@ -125,8 +125,8 @@ void RolloutRun::CountAge(uint32_t bake_s, absl::Duration now, internal::ConfigR
   const absl::Duration bake = absl::Seconds(bake_s), here = now - opened_at;
   const bool is_counted_once = is_start || here >= (only_fetches ? kTimeToReport : kMoveIsOver);
   counts.set_steady(counts.steady() + (is_older_than_rollout && HealthyFor(now) >= bake && is_counted_once));
-  counts.set_lasting(counts.lasting() +
-                     (here >= bake || (is_older_than_rollout && !is_start) || last_instance.has_value()));
+  counts.set_lasting(counts.lasting() + (here >= bake || (is_older_than_rollout && !is_start) ||
+                                         has_moved_early || last_instance.has_value()));
 }
 
 void RolloutRun::Count(uint32_t bake_s, absl::Duration now, bool is_forgiven,

@@ -19,6 +19,9 @@ using storage::config_limits::kIdsKept;
 // a few seconds before it deregisters.
 constexpr absl::Duration kShortFailure = absl::Seconds(15);
 constexpr uint32_t kFailuresOfFlapping = 3;
+// The leader needs some seconds to store a first count, and a client 13 seconds to leave a member that hangs.
+// A later move must not count, because a job that reconnects would then make its namespace need a proof.
+constexpr absl::Duration kEarlyMove = absl::Seconds(20);
 
 template <typename List>
 bool HasRoom(const List& list, size_t limit) {
@@ -423,6 +426,7 @@ std::pair<RolloutRuns::Client&, RolloutRun&> RolloutRuns::Follow(const ConfigNam
                         .try_emplace(client.run, RolloutRun{client.opened_at, client.is_start, is_older,
                                                             client.only_fetches})
                         .first->second;
+  run.has_moved_early = !run.is_start && !state.missed_start && run.opened_at <= state.began_at + kEarlyMove;
   const std::optional<InstanceHealth> health = InstanceOf(rollout.guard, client.instance_id);
   run.Observe(rollout, client, health, now);
   state.had_clients = state.had_clients || client.is_selected ||

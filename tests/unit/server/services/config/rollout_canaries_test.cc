@@ -354,6 +354,28 @@ TEST_P(RolloutEarlyExitTest, ClientsThatExitAreMissedIfAnotherMemberCountsFirst)
   EXPECT_THAT(Rollout().reason(), HasSubstr("3 of 4 clients have left"));
 }
 
+TEST_P(RolloutEarlyExitTest, AClientIsMissedIfItsFirstMemberHasStoppedWithoutACount) {
+  Start(Baking(10));
+  Pass(1 + GetParam());
+  Resume("c0");
+  Pass(4);
+  Close("c0");
+  Pass(200);
+  EXPECT_FALSE(IsCompleted()) << Rollout().ShortDebugString();
+}
+
+TEST_F(RolloutCanariesTest, JobsNeedNoProofAlthoughOneOfThemHasReconnected) {
+  Start(Baking(60));
+  for (int job = 0; job < 30; ++job) {
+    const std::string id = absl::StrCat("job", job);
+    job == 5 ? Resume(id) : Join(id);
+    Pass(5);
+    if (IsCompleted()) break;
+    Close(id);
+  }
+  EXPECT_TRUE(IsCompleted()) << Rollout().ShortDebugString();
+}
+
 TEST_P(RolloutEarlyExitTest, WorkersThatShareAnIdCanBeReplaced) {
   const auto start_workers = [this](const std::string& generation) {
     for (const char* number : {"1", "2", "3"}) {
