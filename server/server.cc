@@ -19,7 +19,7 @@ namespace {
 constexpr size_t kEnvelopeBytes = 64;
 
 // A member that stops waits this long for the calls in progress, which covers a slow disk or an election.
-// Watches and long polls end at once.
+// Watches, long polls and idle streams of renewals end at once.
 constexpr absl::Duration kShutdownGrace = absl::Seconds(5);
 
 Build OwnBuild() { return {storage::kNewestLevel, kVersion}; }

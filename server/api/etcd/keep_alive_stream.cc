@@ -35,6 +35,12 @@ class Renewals {
     FinishIfDone();
   }
 
+  // The stream ends as soon as no renewal waits for its answer.
+  void OnServerStops() {
+    server_stops_ = true;
+    FinishIfDone();
+  }
+
   // The call is over: answers that still come are dropped.
   void Close() {
     closed_ = true;
@@ -89,8 +95,9 @@ class Renewals {
   }
 
   void FinishIfDone() {
-    if (closed_ || !half_closed_ || !waiting_.empty()) return;
+    if (closed_ || !(half_closed_ || server_stops_) || !waiting_.empty()) return;
     closed_ = true;
+    if (!half_closed_) return call_->Finish(GrpcCode::kUnavailable, rpc::kShuttingDown);
     call_->Finish();
   }
 
@@ -100,6 +107,7 @@ class Renewals {
   uint64_t first_ = 0;           // number of waiting_.front()
   bool paused_ = false;
   bool half_closed_ = false;
+  bool server_stops_ = false;
   bool closed_ = false;
 };
 
@@ -125,6 +133,7 @@ class KeepAliveStream final : public rpc::StreamHandler {
   void OnHalfClose() override { renewals_->OnHalfClose(); }
   void OnCancel(rpc::CancelReason) override { renewals_->Close(); }
   void OnWritable() override { renewals_->ReadOnIfRoom(); }
+  void OnServerStops() override { renewals_->OnServerStops(); }
 
  private:
   rpc::CallPtr call_;

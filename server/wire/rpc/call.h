@@ -114,6 +114,8 @@ class Call {
 
 using CallPtr = boost::intrusive_ptr<Call>;
 
+inline constexpr std::string_view kShuttingDown = "server is shutting down";
+
 // The handler of one streaming call (client, server or both sides). Owned by the call, destroyed when it is
 // over, never from within one of its own methods. It may keep the CallPtr given to its factory.
 class StreamHandler {
@@ -127,6 +129,9 @@ class StreamHandler {
   virtual void OnCancel(CancelReason reason) = 0;
   // writable() has become true again after having been false.
   virtual void OnWritable() {}
+  // The server stops, and has told the client so. A stream without an end of its own should now finish with
+  // UNAVAILABLE and kShuttingDown. Otherwise it delays the stop by the whole grace period.
+  virtual void OnServerStops() {}
 };
 
 // `request` is valid during the call only.

@@ -508,6 +508,8 @@ void Connection::SendFinalGoAway() {
                         nghttp2_session_get_last_proc_stream_id(session_.get()), NGHTTP2_NO_ERROR, nullptr,
                         0);
   FlushSoon();
+  if (!core_->stopping) return;
+  for (auto next = streams_.begin(); next != streams_.end();) (next++)->OnServerStops();
 }
 
 bool Connection::AdmitsAsGuest(int32_t stream_id, bool needs_place) {

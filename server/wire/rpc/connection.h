@@ -45,7 +45,7 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   // Tells the client to go elsewhere, and ends once its calls have.
   void Drain() override;
   // Ends all calls with UNAVAILABLE, then the connection.
-  void Cut(std::string_view why = "server is shutting down");
+  void Cut(std::string_view why = kShuttingDown);
   // At once. Not from within a callback of the session.
   void Close(CancelReason reason);
   void RecheckCalls();

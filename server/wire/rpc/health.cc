@@ -57,6 +57,7 @@ class HealthService::WatchHandler final : public StreamHandler {
   }
   void OnCancel(CancelReason) override {}
   void OnWritable() override { Tell(); }
+  void OnServerStops() override { call_->Finish(GrpcCode::kUnavailable, kShuttingDown); }
 
   void Tell() {
     if (!watching_ || !call_->writable()) return;

@@ -111,6 +111,7 @@ class ReflectionHandler final : public StreamHandler {
   void OnHalfClose() override { call_->Finish(); }
   void OnCancel(CancelReason) override {}
   void OnWritable() override { call_->ResumeReading(); }
+  void OnServerStops() override { call_->Finish(GrpcCode::kUnavailable, kShuttingDown); }
 
  private:
   const CallPtr call_;

@@ -599,6 +599,10 @@ void Stream::OnWritable() {
   if (!finished() && handler_ != nullptr) handler_->OnWritable();
 }
 
+void Stream::OnServerStops() {
+  if (!finished() && handler_ != nullptr) handler_->OnServerStops();
+}
+
 void Stream::Finish(GrpcCode code, std::string_view message) {
   if (!End()) return;
   code_ = code;

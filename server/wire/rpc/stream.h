@@ -82,6 +82,7 @@ class Stream final : public Call, private TimerEntry {
   // The whole answer has left, and the client has not finished its request.
   void OnAnsweredEarly();
   void OnWritable();
+  void OnServerStops();
   // Ends the call if the gate no longer allows it.
   void Recheck();
 

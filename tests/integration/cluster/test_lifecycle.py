@@ -149,6 +149,48 @@ def test_sigterm_with_calls_and_streams_open_ends_with_0(cluster):
         assert ended.value.code() == grpc.StatusCode.UNAVAILABLE
 
 
+def test_sigterm_ends_idle_streams_while_it_waits_for_a_slow_write(server):
+    """The write succeeds only if the streams end before the member's time for its calls is over."""
+    with Cluster(server, flags=["--election-timeout=5000"]) as cluster, contextlib.ExitStack() as stack:
+        stopping = (cluster.leader() + 1) % 3
+        member = cluster.members[stopping]
+        others = [each for each in cluster.members if each is not member]
+        client = stack.enter_context(cluster.connect(stopping))
+        channel = stack.enter_context(grpc.insecure_channel(member.endpoint))
+        over = threading.Event()
+        stack.callback(over.set)
+
+        def open_stream(path, request):
+            def requests():
+                yield request
+                over.wait()
+
+            stream = channel.stream_stream(path)(requests(), timeout=60)
+            next(stream)
+            return stream
+
+        lease = client.Lease.LeaseGrant(cluster.api.LeaseGrantRequest(TTL=600), timeout=30).ID
+        renewal = cluster.api.LeaseKeepAliveRequest(ID=lease).SerializeToString()
+        streams = [
+            open_stream("/etcdserverpb.Lease/LeaseKeepAlive", renewal),
+            open_stream("/grpc.health.v1.Health/Watch", b""),
+            open_stream("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", b""),
+        ]
+        for each in others:
+            each.pause()
+        put = client.KV.Put.future(cluster.api.PutRequest(key=b"a", value=b"slow"), timeout=60)
+        client.KV.Range(cluster.api.RangeRequest(key=b"a", serializable=True), timeout=30)
+        member.process.terminate()
+        for stream in streams:
+            with pytest.raises(grpc.RpcError) as ended:
+                list(stream)
+            assert ended.value.code() == grpc.StatusCode.UNAVAILABLE
+        for each in others:
+            each.resume()
+        assert put.code() == grpc.StatusCode.OK
+        assert member.process.wait(30) == 0
+
+
 @pytest.mark.parametrize("gets_quorum", [True, False])
 def test_sigterm_waits_for_a_slow_write_but_not_for_ever(server, gets_quorum):
     with Cluster(server, flags=["--election-timeout=5000"]) as cluster:
