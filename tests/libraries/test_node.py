@@ -36,7 +36,7 @@ def environment(cluster, **more):
 
 def sockets_of(process):
     """`ss` does not list a socket that the other side has reset."""
-    targets = [os.readlink(descriptor) for descriptor in pathlib.Path(f"/proc/{process.pid}/fd").iterdir()]
+    targets = [os.readlink(each) for each in pathlib.Path(f"/proc/{process.pid}/fd").iterdir() if int(each.name) > 2]
     return [target for target in targets if target.startswith("socket:")]
 
 
@@ -147,7 +147,8 @@ def test_handshakes_that_do_not_succeed_leave_no_socket(project, server, fault):
             member.pause()
         variables = environment(cluster, CAIRN_CACERT=cluster.trusted, CAIRN_CERT=own.cert, CAIRN_KEY=own.key)
         options = {"cwd": project.directory, "env": variables, "stdin": subprocess.PIPE, "text": True}
-        with subprocess.Popen(["node", "--input-type=module", "-e", code], stdout=subprocess.PIPE, **options) as program:
+        command = ["node", "--input-type=module", "-e", code]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, **options) as program:
             try:
                 assert program.stdout.readline() == "failed\n"
                 wait_until(lambda: not sockets_of(program), PATIENCE, "the end of all sockets", every=0.1)
@@ -181,7 +182,8 @@ def test_a_call_in_progress_outlives_its_channel(project, tmp_path, uses_tls):
         process.exit();"""
     authority = Authority(tmp_path / "ca")
     own = authority.issue("member", ["127.0.0.1"])
-    variables = {"PORT": free_port(), "CERT": own.cert, "KEY": own.key, "CAIRN_CACERT": authority.cert if uses_tls else ""}
+    trusted = authority.cert if uses_tls else ""
+    variables = {"PORT": free_port(), "CERT": own.cert, "KEY": own.key, "CAIRN_CACERT": trusted}
     variables = ENVIRONMENT | {name: str(value) for name, value in variables.items()}
     assert node.run(["node", "--input-type=module", "-e", code], project.directory, env=variables) == "[]\n"
 
