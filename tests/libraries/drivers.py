@@ -15,17 +15,10 @@ import json
 import subprocess
 
 from harness import wait_until
-from projects import ENVIRONMENT, run
+from projects import ENVIRONMENT
 
 NAMES = ("go", "node", "python")
 PATIENCE = 60
-
-
-def connections_to(cluster, process):
-    """Returns the local addresses."""
-    ports = " or ".join(f"dport = :{endpoint.rpartition(':')[2]}" for endpoint in cluster.endpoints)
-    lines = run(["ss", "-Htnp", "state", "established", f"( {ports} )"]).splitlines()
-    return [line.split()[2] for line in lines if f"pid={process.pid}," in line]
 
 
 class Drivers:

@@ -11,7 +11,7 @@ import subprocess
 
 import logins
 import pytest
-from drivers import NAMES, PATIENCE, Drivers, connections_to
+from drivers import NAMES, PATIENCE, Drivers
 from harness import wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import OK, AuthCluster, grant, outcome, password_of, revoke, secured
@@ -184,6 +184,13 @@ def test_clients_start_with_a_random_member(three, start):
         return [len({each.member_id for each in subscribers_of(three.caller(), library)}) for library in NAMES]
 
     wait_until(lambda: min(members_in_use()) > 1, PATIENCE, "each library's watches at several members", every=0.1)
+
+
+def connections_to(cluster, process):
+    """Returns the local addresses."""
+    ports = " or ".join(f"dport = :{endpoint.rpartition(':')[2]}" for endpoint in cluster.endpoints)
+    lines = run(["ss", "-Htnp", "state", "established", f"( {ports} )"]).splitlines()
+    return [line.split()[2] for line in lines if f"pid={process.pid}," in line]
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import subprocess
 import logins
 import pytest
 import syncs
-from drivers import PATIENCE, connections_to
+from drivers import PATIENCE
 from harness import Cluster, Conversation, node, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import password_of
@@ -35,7 +35,7 @@ def environment(cluster, **more):
 
 
 def sockets_of(process):
-    """`ss` does not list a socket that the other side has reset."""
+    """Reads the descriptors, because `ss` does not list a socket that the other side has reset."""
     targets = [os.readlink(each) for each in pathlib.Path(f"/proc/{process.pid}/fd").iterdir() if int(each.name) > 2]
     return [target for target in targets if target.startswith("socket:")]
 
@@ -104,7 +104,7 @@ def test_a_client_that_closes_right_after_its_first_call_leaves_no_connection(pr
     options = {"cwd": project.directory, "env": environment(single), "stdin": subprocess.PIPE, "text": True}
     with subprocess.Popen(["node", "--input-type=module", "-e", code], stdout=subprocess.PIPE, **options) as program:
         assert program.stdout.readline() == "closed\n"
-        wait_until(lambda: not connections_to(single, program), PATIENCE, "the end of all connections", every=0.1)
+        wait_until(lambda: not sockets_of(program), PATIENCE, "the end of all sockets", every=0.1)
         assert program.poll() is None
 
 

@@ -35,7 +35,7 @@ class Renewals {
     FinishIfDone();
   }
 
-  // The stream ends as soon as no renewal waits for its answer.
+  // Answers the renewals in progress, and then finishes the call.
   void OnServerStops() {
     server_stops_ = true;
     FinishIfDone();

@@ -129,8 +129,8 @@ class StreamHandler {
   virtual void OnCancel(CancelReason reason) = 0;
   // writable() has become true again after having been false.
   virtual void OnWritable() {}
-  // The server stops, and has told the client so. A stream without an end of its own should now finish with
-  // UNAVAILABLE and kShuttingDown. Otherwise it delays the stop by the whole grace period.
+  // A stopping server calls this after it has told the client to go elsewhere. If the stream would run for
+  // ever, the handler should now finish it with UNAVAILABLE. Otherwise the stop takes the whole grace period.
   virtual void OnServerStops() {}
 };
 

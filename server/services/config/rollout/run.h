@@ -37,7 +37,8 @@ struct RolloutRun {
 
   absl::Duration opened_at;  // of its first watch at this member
   bool is_start = false, is_older_than_rollout = false, only_fetches = false;
-  // It has come from another member, which may have stopped before the leader stored its count.
+  // The client has moved here soon after the rollout began. Its previous member may have stopped before the
+  // leader stored that member's count of clients, so this member counts the run as lasting.
   bool has_moved_early = false;
   absl::Duration seen_at = {};
   uint64_t counted = 0;  // the last count at which it was present

@@ -19,8 +19,9 @@ using storage::config_limits::kIdsKept;
 // a few seconds before it deregisters.
 constexpr absl::Duration kShortFailure = absl::Seconds(15);
 constexpr uint32_t kFailuresOfFlapping = 3;
-// The leader needs some seconds to store a first count, and a client 13 seconds to leave a member that hangs.
-// A later move must not count, because a job that reconnects would then make its namespace need a proof.
+// A client that changes its member within this time of a rollout's start has moved early. The time covers the
+// seconds until the leader stores the first counts, and the 13 seconds until a client leaves a frozen member.
+// Without a limit, one short job that reconnects would make the guard wait for a proof that no job can give.
 constexpr absl::Duration kEarlyMove = absl::Seconds(20);
 
 template <typename List>
