@@ -70,9 +70,10 @@ void AddPlan(const ConfigAsked& asked, cairn::v1::RolloutPlan* plan) {
   }
   plan->set_bake_s(static_cast<uint32_t>(absl::ToInt64Seconds(asked.bake)));
   // The watchers can be cut off for long, and the history does not know for how long.
-  if (plan->bake_s() > 0) plan->mutable_guard()->set_max_lost_percent(100);
+  plan->mutable_guard()->set_max_lost_percent(100);
   const ConfigGuard& guard = asked.guard;
-  if (guard.max_rejected.has_value()) plan->mutable_guard()->set_max_rejected(*guard.max_rejected);
+  guard.max_rejected.has_value() ? plan->mutable_guard()->set_max_rejected(*guard.max_rejected)
+                                 : plan->mutable_guard()->set_max_rejected_percent(100);
   if (guard.min_applied_percent > 0) {
     plan->mutable_guard()->set_min_applied_percent(guard.min_applied_percent);
     plan->mutable_guard()->set_within_s(static_cast<uint32_t>(absl::ToInt64Seconds(guard.within)));

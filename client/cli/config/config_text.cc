@@ -353,11 +353,8 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
   PrintField(out, "begun", absl::StrCat(TimeText(rollout.time_ms()), " UTC by ", OrDash(rollout.author())));
   for (int i = 0; i < rollout.plan().steps_size(); ++i) {
     const bool reached = static_cast<uint32_t>(i) <= rollout.step();
-    const char* remark = reached ? "" : "  (to come)";
-    if (absl::c_linear_search(rollout.skipped_steps(), static_cast<uint32_t>(i)))
-      remark = "  (skipped, because it selected no client)";
     PrintField(out, absl::StrCat("step ", i + 1),
-               absl::StrCat(Printable(StepText(rollout.plan().steps(i))), remark));
+               absl::StrCat(Printable(StepText(rollout.plan().steps(i))), reached ? "" : "  (to come)"));
   }
   if (rollout.plan().bake_s() > 0) {
     PrintField(out, "bake",

@@ -92,7 +92,8 @@ std::string WithChild(const v1::Rollout& rollout, const std::string& text) {
 }
 
 std::string ClockText(const v1::Rollout& rollout) {
-  if (rollout.state() != v1::ROLLOUT_STATE_RUNNING || rollout.plan().bake_s() == 0) return "";
+  if (rollout.state() != v1::ROLLOUT_STATE_RUNNING) return "";
+  if (rollout.plan().bake_s() == 0) return WithChild(rollout, rollout.concern());
   const std::string concern = rollout.has_concern() ? "; " + WithChild(rollout, rollout.concern()) : "";
   if (rollout.wait() != v1::ROLLOUT_WAIT_UNSPECIFIED) return WaitText(rollout) + concern;
   const bool is_last = rollout.step() + 1 >= static_cast<uint32_t>(rollout.plan().steps_size());
@@ -172,13 +173,12 @@ std::string AdviceOnRollout(const v1::Rollout& rollout) {
 std::vector<std::string> LimitsOnFaults(const v1::RolloutGuard& guard) {
   std::vector<std::string> limits;
   if (guard.has_max_lost()) limits.push_back(absl::StrCat("at most ", guard.max_lost(), " lost"));
-  if (guard.names_canaries() && guard.lost_limit_is_implied()) {
+  if (guard.lost_limit_is_implied()) {
     limits.emplace_back("no crashes that the release explains");
   } else if (guard.has_max_lost_percent()) {
-    limits.push_back(absl::StrCat("at most ", guard.max_lost_percent(),
-                                  guard.lost_limit_is_implied() ? " % keep crashing" : " % lost"));
+    limits.push_back(absl::StrCat("at most ", guard.max_lost_percent(), " % lost"));
   }
-  if (guard.names_canaries() && guard.service().empty()) limits.emplace_back("at most 10 % stay unhealthy");
+  if (guard.service().empty()) limits.emplace_back("at most 10 % stay unhealthy");
   const std::string unhealthy =
       absl::StrCat(" of ", Printable(guard.service()),
                    guard.unhealthy_limit_is_implied() ? " stay unhealthy" : " unhealthy");

@@ -15,7 +15,7 @@ namespace cairn::client {
 
 // "45s", "7m", "1h30m". From two minutes on, the time is rounded up to whole minutes.
 std::string RoughTimeText(uint32_t seconds);
-// "next step in 7m", or why the rollout waits. Empty unless the rollout runs and has a clock.
+// "next step in 7m", or why the rollout waits. Without a clock, only the guard's concern.
 std::string ClockText(const v1::Rollout& rollout);
 // Begins with "; ", unless the rollout has no clients that only fetch.
 std::string FetchersText(const v1::Rollout& rollout);

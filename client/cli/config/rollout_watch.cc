@@ -60,10 +60,6 @@ class RolloutScreen {
     std::string state = session_.json() ? ToJson(compared).dump() : ProgressText(compared);
     if (state == last_) return;
     last_ = std::move(state);
-    for (; !session_.json() && skips_shown_ < rollout.skipped_steps_size(); ++skips_shown_) {
-      Note(absl::StrCat("step ", rollout.skipped_steps(skips_shown_) + 1,
-                        " was skipped, because it selected no client"));
-    }
     const std::string text = ProgressText(rollout);
     if (session_.json()) {
       session_.PrintJson({{"rollout", ToJson(rollout)}});
@@ -98,7 +94,6 @@ class RolloutScreen {
   Session& session_;
   std::optional<Progress> progress_;
   std::string last_;
-  int skips_shown_ = 0;
 };
 
 bool IsAway(const absl::Status& status) {

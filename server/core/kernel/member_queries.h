@@ -42,7 +42,7 @@ enum class QueryKind : uint32_t {
   kMostHistory = 18,     // nothing; while room is short, the two decimal numbers of a storage::HistorySize
   kRunCheck = 19,        // an internal.RemoteRun; "1" if kCheckResult will follow
   kCheckResult = 20,     // an internal.RemoteRun; nothing
-  kConfigFetchers = 21,  // a cairn.v1.Rollout; an internal.ConfigTotals with only `fetchers`
+  kConfigCounts = 21,    // a planned cairn.v1.Rollout; an internal.ConfigTotals, from b733c23 only `fetchers`
   kWriteHold = 22,       // nothing; a cairn.v1.Finding while the member holds its writes, or else nothing
   kFetchHistory = 23,    // an internal.HistoryPlace; an internal.HistoryPart
   kShareWaits = 24,      // an internal.HistoryPart from a leader; nothing

@@ -51,6 +51,20 @@ const internal::ConfigRolloutProgress& ConfigNamespace::RolloutProgress() const 
                                  : leaders->second.progress();
 }
 
+void ConfigNamespace::TakePlan(const cairn::v1::RolloutPlan& plan) {
+  // It was checked before it was proposed; a plan that a newer member took and this one does not selects
+  // nobody.
+  selection =
+      std::make_shared<const RolloutSelection>(RolloutSelection::Of(plan).value_or(RolloutSelection()));
+  guard = plan.guard();
+  bake_s = plan.bake_s();
+  deadline_s = plan.deadline_s();
+  repair = plan.repair();
+  requires_restart = plan.requires_restart();
+  judges_crashes = guard.lost_limit_is_implied();
+  judges_health = guard.service().empty() || guard.unhealthy_limit_is_implied();
+}
+
 bool ConfigNamespace::Selects(const std::string& followed, const ConfigIdentity& client) const {
   if (selection == nullptr) return false;
   const internal::ConfigRolloutRecord& rollout = head.rollout();
@@ -272,20 +286,7 @@ void ConfigCatalog::PutHead(ConfigNamespace* name_space, std::string_view value,
   if (same_rollout && name_space->selection != nullptr) return;
   cairn::v1::RolloutPlan plan;
   plan.ParseFromString(name_space->head.rollout().plan());
-  // It was checked before it was proposed; a plan that a newer member took and this one does not selects
-  // nobody.
-  absl::StatusOr<RolloutSelection> selection = RolloutSelection::Of(plan);
-  name_space->selection =
-      std::make_shared<const RolloutSelection>(selection.ok() ? *std::move(selection) : RolloutSelection());
-  name_space->guard = plan.guard();
-  name_space->bake_s = plan.bake_s();
-  name_space->deadline_s = plan.deadline_s();
-  name_space->repair = plan.repair() && plan.guard().names_canaries();
-  name_space->requires_restart = plan.requires_restart();
-  // A rollout that began with a bake at level 13 keeps its fixed limits, because it names no canaries.
-  if (plan.bake_s() == 0 || !plan.guard().weighs_evidence() || plan.guard().names_canaries()) return;
-  name_space->guard.clear_lost_limit_is_implied();
-  name_space->guard.clear_unhealthy_limit_is_implied();
+  name_space->TakePlan(plan);
 }
 
 bool ConfigCatalog::ApplyOutsideNamespaces(const storage::ConfigKey& key, const std::string_view* value,

@@ -39,6 +39,8 @@ struct ConfigNamespace {
   cairn::v1::RolloutGuard guard;
   uint32_t bake_s = 0, deadline_s = 0;
   bool repair = false, requires_restart = false;
+  // False if a limit of the user replaces those rules.
+  bool judges_crashes = false, judges_health = false;
   internal::ConfigCanaries canaries;
   storage::Revision canaries_revision;
   absl::flat_hash_set<uint64_t> canary_names, hashed_groups;  // as in `canaries`
@@ -58,7 +60,10 @@ struct ConfigNamespace {
   FetcherSum Fetchers() const;
   // Empty until the leader has noted something.
   const internal::ConfigRolloutProgress& RolloutProgress() const;
-  bool HasNamedStep() const { return canaries.steps() > head.rollout().step(); }
+  void TakePlan(const cairn::v1::RolloutPlan& plan);
+  // The time by which the rules tell lasting runs from short ones.
+  uint32_t span_s() const { return bake_s > 0 ? bake_s : 60; }
+  bool HasNamedStep() const { return !guard.names_canaries() || canaries.steps() > head.rollout().step(); }
   bool UsesHash(uint64_t group) const { return canaries.hashes_all() || hashed_groups.contains(group); }
   // True if the rollout selects this client of `followed`, which is this namespace or a child.
   bool Selects(const std::string& followed, const ConfigIdentity& client) const;

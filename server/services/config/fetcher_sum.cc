@@ -57,12 +57,6 @@ bool FetcherSum::empty() const {
                              [](const auto& entry) { return entry.second.state() == ConfigFetcher::LEFT; });
 }
 
-bool FetcherSum::HasCanaries() const {
-  return std::ranges::any_of(by_hash_, [](const auto& entry) {
-    return IsAwaited(entry.second) || (IsUnseen(entry.second) && !entry.second.is_person());
-  });
-}
-
 bool FetcherSum::HasInstance() const {
   return std::ranges::any_of(by_hash_, [](const auto& entry) { return entry.second.has_instance(); });
 }

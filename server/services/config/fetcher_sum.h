@@ -19,8 +19,6 @@ class FetcherSum {
   bool empty() const;  // Those that have left do not count.
   bool HasAny() const { return !by_hash_.empty(); }
   bool Has(uint64_t hash) const { return by_hash_.contains(hash); }
-  // True if an application has the target, or a running one would get it.
-  bool HasCanaries() const;
   bool HasInstance() const;
   bool HasApplications() const;
   uint32_t Awaited() const;  // They are selected, and have not fetched the target yet.

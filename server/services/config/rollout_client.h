@@ -42,7 +42,8 @@ struct RolloutClient {
   std::optional<std::string_view> user = {};  // as in ClientReport
   uint64_t client = 0, run = 0;
   absl::Duration opened_at = {};
-  bool is_start = false;  // The run began with this watch. Otherwise its age is unknown.
+  bool is_start = false;     // The run began with this watch. Otherwise its age is unknown.
+  int64_t resumes_from = 0;  // the last revision that it had got before this watch, or 0
   bool only_fetches = false, is_selected = false, has_target = false;
   std::string_view version = {}, reason = {};  // of what it was sent last, and of its report on that
   v1::ConfigClientState state = v1::CONFIG_CLIENT_STATE_UNSPECIFIED;

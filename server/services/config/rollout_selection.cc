@@ -57,11 +57,6 @@ uint32_t RolloutSelection::ShareOf(uint32_t step, const ConfigIdentity& client) 
   return share;
 }
 
-bool RolloutSelection::IsCandidate(uint32_t step, const ConfigIdentity& client) const {
-  const auto matches = [&client](const Selector& selector) { return selector.Matches(0, client); };
-  return !client.id.empty() && step < steps_.size() && std::ranges::any_of(steps_[step], matches);
-}
-
 absl::StatusOr<RolloutSelection> RolloutSelection::Of(const cairn::v1::RolloutPlan& plan) {
   if (plan.steps_size() < 1 || plan.steps_size() > config_limits::kSteps) {
     return InvalidPlan(

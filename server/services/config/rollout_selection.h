@@ -45,8 +45,6 @@ class RolloutSelection {
   static uint32_t DrawOf(int64_t rollout, const ConfigIdentity& client);
   // The highest share among the selectors up to `step` whose other conditions the client meets.
   uint32_t ShareOf(uint32_t step, const ConfigIdentity& client) const;
-  // True if this step itself would select the client without its percentages.
-  bool IsCandidate(uint32_t step, const ConfigIdentity& client) const;
   // These three are about the steps up to `step`.
   bool IsOpenToAll(uint32_t step) const { return ShareOf(step, {"anybody", {}, {}, {}}) > 0; }
   bool SelectsAll(uint32_t step) const { return ShareOf(step, {"anybody", {}, {}, {}}) == kAll; }

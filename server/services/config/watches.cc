@@ -41,6 +41,7 @@ struct ConfigWatches::Client : Watcher {
             .run = run,
             .opened_at = since,
             .is_start = IsStart(),
+            .resumes_from = after.value(),
             .is_selected = is_selected,
             .has_target = is_selected && view != nullptr && view->Has(target),
             .version = view == nullptr ? std::string_view() : view->version(),
@@ -474,10 +475,11 @@ std::vector<RolloutClient> ConfigWatches::ClientsOf(const ConfigNamespace& rollo
   };
   for (const std::string& name : groups->second) {
     const bool is_reached =
+        !rollout.rolling_out() ||
         lists(catalog_.ChainFor(name, {}).not_given);  // A child may have pinned a release.
     for (const auto& [number, one] : groups_.at(name)->watchers) {
       const auto& watcher = static_cast<const Client&>(*one);
-      const bool is_current = !watcher.waiting && !watcher.due && !watcher.behind;
+      const bool is_current = rollout.rolling_out() && !watcher.waiting && !watcher.due && !watcher.behind;
       if (watcher.identity.id.empty() ||
           !(is_current ? lists(watcher.given) || lists(watcher.not_given) : is_reached))
         continue;

@@ -70,7 +70,8 @@ class ConfigWatches final : public TableWatches {
   // A client watches at another member, and runs on that version unless it is empty: what is remembered of it
   // is taken back, unless it watches here.
   void TakeBack(const ClientReport& applied);
-  // The clients with an id that the namespace's rollout can reach. They are valid until the watches change.
+  // The clients with an id that the namespace's rollout can reach, also if it is only planned. They are valid
+  // until the watches change.
   std::vector<RolloutClient> ClientsOf(const ConfigNamespace& rollout) const;
   // True if a client of the namespace, or of a child, has an id that `matches`.
   bool HasClient(const std::string& name_space, absl::FunctionRef<bool(const std::string& id)> matches) const;

@@ -416,6 +416,11 @@ class Publisher {
     rollout->set_time_ms(release_.time_ms());
     rollout->set_mod_revision(tables_->revision());
     SetTarget(&release_, tables_, &head_);
+    if (publication_.namespaces().empty()) return;
+    internal::ConfigTotals leaders;
+    leaders.set_rollout(rollout->id());
+    *leaders.mutable_progress()->mutable_namespaces() = publication_.namespaces();
+    tables_->PutTotals(leaders);
   }
 
   // Parts that the release before, by number, has not, and that are not new.

@@ -70,7 +70,7 @@ std::vector<std::string> WarningsOnQuery(const v1::RolloutMetric& metric, uint32
   if (BareQuery(metric.query()).find("vector(") != std::string::npos)
     warnings.emplace_back("vector() makes a misspelt or missing metric look healthy: leave it out");
   const absl::Duration range = LongestRange(metric.query());
-  if (absl::Seconds(bake_s) < range) {
+  if (bake_s > 0 && absl::Seconds(bake_s) < range) {
     warnings.push_back(absl::StrCat("a step can end before the query's range of ",
                                     absl::FormatDuration(range), " shows the release: bake for longer"));
   }
@@ -93,7 +93,6 @@ absl::Duration LongestRange(std::string_view query) {
 
 absl::Status CompleteMetrics(v1::RolloutPlan* plan) {
   if (plan->guard().metrics().empty()) return absl::OkStatus();
-  if (plan->bake_s() == 0) return absl::InvalidArgumentError("a guard on metrics needs a bake");
   if (static_cast<size_t>(plan->guard().metrics_size()) > kMostMetrics)
     return absl::InvalidArgumentError(absl::StrCat("a rollout has at most ", kMostMetrics, " metrics"));
   std::set<std::string> names;

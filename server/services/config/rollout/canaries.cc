@@ -104,6 +104,7 @@ RolloutGroups::RolloutGroups(const std::vector<const internal::ConfigTotals*>& a
 
 std::optional<ConfigCanaries> ChooseCanaries(const ConfigNamespace& rollout, const RolloutGroups& groups) {
   const internal::ConfigRolloutRecord& record = rollout.head.rollout();
+  if (!rollout.guard.names_canaries()) return std::nullopt;
   ConfigCanaries next = rollout.canaries;
   next.clear_places();
   if (!rollout.HasNamedStep()) {

@@ -64,17 +64,8 @@ void RolloutDesk::Look() {
   });
   for (const auto& [name, rollout] : catalog_.namespaces()) {
     if (paused_ || !rollout.rolling_out()) continue;
-    std::optional<internal::ConfigTotals> totals = Count(rollout);
-    // The leader's notes and its own totals take turns, so that it too writes only one entry a second.
-    const bool takes_turns = LedTerm() != 0 && rollout.guard.names_canaries();
-    if (totals.has_value() && !takes_turns) {
-      Propose(rollout, *totals);
-      totals.reset();
-    }
-    if (LedTerm() == 0) continue;
-    Led& led = Lead(rollout);
-    led.owes_totals = Judge(rollout, led) && totals.has_value();
-    if (totals.has_value() && !led.owes_totals) Propose(rollout, *std::move(totals));
+    Count(rollout);
+    if (LedTerm() != 0) Judge(rollout, Lead(rollout));
   }
   led_term_ = LedTerm();
   OnChanged();
@@ -88,7 +79,7 @@ void RolloutDesk::Propose(const ConfigNamespace& rollout, internal::ConfigTotals
   propose_(std::move(command));
 }
 
-std::optional<internal::ConfigTotals> RolloutDesk::Count(const ConfigNamespace& rollout) {
+void RolloutDesk::Count(const ConfigNamespace& rollout) {
   internal::ConfigTotals totals;
   totals.set_rollout(rollout.head.rollout().id());
   totals.set_member_id(kernel_.self().value());
@@ -96,17 +87,13 @@ std::optional<internal::ConfigTotals> RolloutDesk::Count(const ConfigNamespace& 
   TakeBackElsewhere(rollout, clients);
   clients_.fetchers.Count(rollout, clients, totals);
   clients_.runs.Count(rollout, clients, totals);
-  if (rollout.bake_s > 0) {
-    totals.set_step(rollout.head.rollout().step());
-    totals.set_started_ms(started_ms_);
-    totals.set_answer(rollout.RolloutProgress().question());
-  }
+  totals.set_step(rollout.head.rollout().step());
+  totals.set_started_ms(started_ms_);
+  totals.set_answer(rollout.RolloutProgress().question());
   // Compare with the log, because an earlier proposal may have been lost.
   const auto known = rollout.totals.find(totals.member_id());
-  const bool is_known = known == rollout.totals.end()
-                            ? SaysNothing(totals) && !totals.had_clients() && !rollout.guard.names_canaries()
-                            : known->second.SerializeAsString() == totals.SerializeAsString();
-  return is_known ? std::nullopt : std::optional(std::move(totals));
+  if (known == rollout.totals.end() || known->second.SerializeAsString() != totals.SerializeAsString())
+    Propose(rollout, std::move(totals));
 }
 
 // Another member remembers a client that rejected the target there or left without a report, until it hears
@@ -199,10 +186,10 @@ MetricFacts RolloutDesk::GatherMetrics(const ConfigNamespace& rollout, Led& led)
           rollout.RolloutProgress().was_applied() || rollout.RolloutTotals().selected() > 0};
 }
 
-bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
+void RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
   const absl::Duration now = kernel_.loop().Now();
   // The time for `min_applied_percent` begins when the canaries are named.
-  if (rollout.guard.names_canaries() && !rollout.HasNamedStep() &&
+  if (!rollout.HasNamedStep() &&
       (rollout.RolloutProgress().had_clients() || now - led.since < kClientsComeBack))
     led.before = led.since - now;
   const absl::Duration age = led.before + now - led.since;
@@ -235,10 +222,9 @@ bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
       rollout, {now, verdict, reaches_members, DeadlineOf(rollout), awaits_guard && !led.is_judged});
   if (decision.move.has_value()) {
     *decision.move->mutable_metrics() = led.metrics;
-    MoveIfLeading(rollout, *std::move(decision.move));
-    return !led.owes_totals;
+    return MoveIfLeading(rollout, *std::move(decision.move));
   }
-  if (led.owes_totals || (!verdict.canaries.has_value() && !decision.progress.has_value())) return false;
+  if (!verdict.canaries.has_value() && !decision.progress.has_value()) return;
   internal::ConfigCommand command;
   command.set_namespace_(rollout.name);
   // Free places can change at each look, so they must not crowd out the progress.
@@ -254,7 +240,6 @@ bool RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
     *command.mutable_totals()->mutable_progress() = *std::move(decision.progress);
   }
   propose_(std::move(command));
-  return true;
 }
 
 void RolloutDesk::NoteClock(const ConfigNamespace& rollout, absl::Duration age, Led& led) const {

@@ -62,7 +62,7 @@ class RolloutDesk {
     absl::Duration before = {}, noted = {};  // the step's age then, and in the log
     bool was_taken_over = false;             // The step began under another leader.
     bool is_judged = false;  // Enough clients had applied the target when `within_s` was over.
-    bool is_aborting = false, owes_totals = false, wrote_canaries = false;
+    bool is_aborting = false, wrote_canaries = false;
     absl::Duration missed_member_at = -absl::InfiniteDuration();
     RolloutTimers timers = {};
     RolloutPilot pilot = {};
@@ -76,15 +76,13 @@ class RolloutDesk {
     return !paused_ && kernel_.leader() == kernel_.self() ? kernel_.term().value() : 0;
   }
   void Propose(const ConfigNamespace& rollout, internal::ConfigTotals totals) const;
-  // Returns nothing if the log has these totals already.
-  std::optional<internal::ConfigTotals> Count(const ConfigNamespace& rollout);
+  void Count(const ConfigNamespace& rollout);
   void TakeBackElsewhere(const ConfigNamespace& rollout, const std::vector<RolloutClient>& clients) const;
   Led& Lead(const ConfigNamespace& rollout);
   // Returns whether the leader reaches all members whose totals say something.
   bool GatherTotals(RolloutFacts& facts);
   MetricFacts GatherMetrics(const ConfigNamespace& rollout, Led& led) const;
-  // Returns whether it has proposed something.
-  bool Judge(const ConfigNamespace& rollout, Led& led);
+  void Judge(const ConfigNamespace& rollout, Led& led);
   void NoteClock(const ConfigNamespace& rollout, absl::Duration age, Led& led) const;
   void MoveIfLeading(const ConfigNamespace& rollout, internal::ConfigRolloutMove move);
 

@@ -171,26 +171,22 @@ void RolloutFetchers::Count(const ConfigNamespace& rollout, std::vector<RolloutC
   };
 
   FetcherList list(rollout.name, loop_.Now(), totals);
-  int successors = 0;
-  bool selects_any = false;
   for (const auto& [address, instance] : service.instances) {
     const ConfigIdentity identity{address.to_string(), {}, {}, address};
-    successors += instance.health.is_healthy && instance.health.create_revision > record.id();
-    selects_any = selects_any || rollout.Selects(rollout.name, identity);
     // An application may have moved to the starter, and watch here, while another member remembers its fetch.
     if (watches(instance.id) && service.instances.count(address) == 1 &&
         known.Has(ConfigClientHash(identity.id)))
       list.Add({"", identity, 0, loop_.Now()}, /*has_instance=*/true, /*is_selected=*/false,
                ConfigFetcher::LEFT);
   }
-  // The list is limited. So the addresses that hold a step come first, and those without the target last.
+  // The list is limited. So the addresses that hold a step come first, and those of long-gone pods last.
   const auto has_target = [&record](const auto* fetch) {
     return std::ranges::count(fetch->rollouts, record.id()) > 0;
   };
   std::ranges::stable_sort(fetches, {}, [&](const auto* fetch) {
-    return !has_target(fetch) ? 2 : service.At(fetch->identity) != nullptr ? 1 : 0;
+    const bool has_instance = service.At(fetch->identity) != nullptr;
+    return has_target(fetch) ? int{has_instance} : 2 + int{!has_instance};
   });
-  const bool names_canaries = rollout.guard.names_canaries();
   for (const RecentFetches::Fetch* fetch : fetches) {
     const Instance* instance = service.At(fetch->identity);
     const uint64_t hash = ConfigClientHash(fetch->identity.id);
@@ -198,47 +194,21 @@ void RolloutFetchers::Count(const ConfigNamespace& rollout, std::vector<RolloutC
     if (!has_target(fetch)) {
       ConfigFetcher* listed =
           list.Add(*fetch, instance != nullptr, rollout.Selects(fetch->name_space, fetch->identity));
-      if (listed == nullptr || instance == nullptr || rollout.bake_s == 0) continue;
-      if (names_canaries)
+      if (listed != nullptr && instance != nullptr)
         *listed->mutable_counts() = runs_.CountAlone(rollout, ClientOf(rollout, *fetch, *instance));
-      // A restarted member has forgotten its fetchers. So allow a skip only if the step selects no instance
-      // at all.
-      if (!names_canaries && !selects_any && rollout.selection->IsCandidate(record.step(), fetch->identity))
-        totals.set_has_candidates(true);
     } else if (instance != nullptr) {
       if (elsewhere.contains(hash)) continue;
       clients.push_back(ClientOf(rollout, *fetch, *instance));
       list.Add(*fetch, /*has_instance=*/true, /*is_selected=*/true, ConfigFetcher::JUDGED);
-    } else if (const std::optional<absl::Duration> seen_at = runs_.LastSeen(rollout, hash);
-               seen_at > fetch->at - kServiceIsFresh) {
-      // Its run has ended. Without a bake, no rule tells a death from a deployment, so a new instance excuses
-      // it.
-      if (rollout.bake_s == 0 && rollout.guard.unhealthy_limit_is_implied() && successors-- > 0)
-        runs_.ForgetInstance(rollout, hash);
+    } else if (runs_.LastSeen(rollout, hash) > fetch->at - kServiceIsFresh) {  // Its run has ended.
       list.Add(*fetch, /*has_instance=*/false, /*is_selected=*/true, ConfigFetcher::LEFT);
     } else if (ConfigFetcher* listed =
                    list.Add(*fetch, /*has_instance=*/false, /*is_selected=*/true, ConfigFetcher::UNSEEN);
-               listed != nullptr && names_canaries && !fetch->is_person) {
+               listed != nullptr && !fetch->is_person) {
       listed->mutable_counts()->set_group(ConfigGroupHash(fetch->name_space));
       listed->mutable_counts()->set_occupying(1);  // It may be a start that has not registered yet.
     }
   }
-}
-
-internal::ConfigTotals RolloutFetchers::Preview(const std::string& name_space,
-                                                const v1::RolloutGuard& guard) {
-  internal::ConfigTotals totals;
-  const std::vector<const RecentFetches::Fetch*> fetches = FetchesOf(name_space);
-  if (fetches.empty()) return totals;
-  const Service& service = Read(guard, absl::ZeroDuration());
-  FetcherList list(name_space, loop_.Now(), totals);
-  // Addresses of long-gone pods must not crowd the running ones out of the list.
-  for (const bool has_instance : {true, false}) {
-    for (const RecentFetches::Fetch* fetch : fetches) {
-      if ((service.At(fetch->identity) != nullptr) == has_instance) list.Add(*fetch, has_instance);
-    }
-  }
-  return totals;
 }
 
 }  // namespace cairn::server

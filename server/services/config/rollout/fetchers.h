@@ -26,8 +26,6 @@ class RolloutFetchers {
   // True if the guard could judge this address, but no instance lives there yet.
   bool IsStarting(const ConfigNamespace& rollout, const ConfigIdentity& client);
   bool HasInstances(const v1::RolloutGuard& guard) const;
-  // Lists the fetchers that a new rollout with this guard would concern.
-  internal::ConfigTotals Preview(const std::string& name_space, const v1::RolloutGuard& guard);
   // Lists the fetchers in `totals`. Those that this member judges are appended to `clients`, which has the
   // watches. They are valid until the next call of this object.
   void Count(const ConfigNamespace& rollout, std::vector<RolloutClient>& clients,

@@ -40,16 +40,6 @@ uint32_t DropSurplus(const std::set<uint64_t>& still_named,
   return count;
 }
 
-// Counts that were stored at level 13 can name a client's second loss.
-void AddLoss(const ConfigDeparture& departure, ConfigRolloutProgress* progress) {
-  auto& lost = *progress->mutable_lost();
-  const auto earlier =
-      departure.again() ? std::ranges::find(lost, departure.client(), &ConfigDeparture::client) : lost.end();
-  if (earlier != lost.end()) return earlier->set_second_run(departure.run());
-  ConfigDeparture& added = *lost.Add() = departure;
-  if (static_cast<size_t>(lost.size()) > storage::config_limits::kIdsKept) added.clear_id();
-}
-
 void CountCrash(const ConfigDeparture& crash, int change, ConfigRolloutProgress* progress) {
   auto& groups = *progress->mutable_namespaces();
   const auto known = std::ranges::find(groups, crash.group(), &internal::ConfigRunMemory::group);
@@ -78,24 +68,20 @@ bool MembersHaveAnswered(const ConfigNamespace& name_space, ConfigRolloutProgres
   });
 }
 
-// A member of b733c23 reports this for every step of a rollout that began with a bake at level 13.
-constexpr uint32_t kAnyStep = UINT32_MAX;
-
 v1::RolloutWait WhyTheClockStands(const ConfigNamespace& name_space, const storage::RolloutSum& sum,
                                   bool reaches_members, bool had_clients) {
   const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
   const auto is_behind = [&](const internal::ConfigTotals& totals) {
-    return !SaysNothing(totals) && ((totals.step() != rollout.step() && totals.step() != kAnyStep) ||
-                                    totals.names_seen() < name_space.canaries.step_serial());
+    return !SaysNothing(totals) &&
+           (totals.step() != rollout.step() || totals.names_seen() < name_space.canaries.step_serial());
   };
   if (rollout.has_paused_by()) return v1::ROLLOUT_WAIT_PAUSED;
   if (!reaches_members || AnyMember(name_space, is_behind)) return v1::ROLLOUT_WAIT_MEMBER;
-  const bool names_canaries = name_space.guard.names_canaries();
-  if (names_canaries ? !had_clients : sum.selected() == 0) return v1::ROLLOUT_WAIT_NO_CLIENT;
-  if (names_canaries && !name_space.HasNamedStep()) return v1::ROLLOUT_WAIT_MEMBER;
+  if (!had_clients) return v1::ROLLOUT_WAIT_NO_CLIENT;
+  if (!name_space.HasNamedStep()) return v1::ROLLOUT_WAIT_MEMBER;
   // A release that makes programs hang gets no reports, and no rejections either.
-  const bool lacks_reports = (sum.applied() == 0 && sum.selected() > (names_canaries ? sum.gone() : 0)) ||
-                             uint64_t{sum.unanswered()} * 10 > sum.selected();
+  const bool lacks_reports =
+      (sum.applied() == 0 && sum.selected() > sum.gone()) || uint64_t{sum.unanswered()} * 10 > sum.selected();
   return lacks_reports ? v1::ROLLOUT_WAIT_NOT_APPLIED : v1::ROLLOUT_WAIT_UNSPECIFIED;
 }
 
@@ -135,8 +121,7 @@ bool IsWorthANote(const ConfigRolloutProgress& noted, ConfigRolloutProgress next
 
 bool SaysNothing(const internal::ConfigTotals& totals) {
   return totals.selected() == 0 && totals.leaving().empty() && totals.departures().empty() &&
-         totals.returned().empty() && totals.instances() == 0 && !totals.has_candidates() &&
-         totals.groups().empty() && totals.failing().empty() && totals.fetchers().empty() &&
+         totals.returned().empty() && totals.instances() == 0 && totals.fetchers().empty() &&
          totals.namespaces().empty();
 }
 
@@ -169,14 +154,18 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   *progress.mutable_metrics() = verdict.metrics.states;
   DecideDepartures(name_space, &progress);
   for (const auto& [member, totals] : name_space.totals) {
+    if (totals.had_clients()) progress.set_had_clients(true);
+    if (totals.was_applied()) progress.set_was_applied(true);
     AddHashes(totals.unhealthy_by(), *progress.mutable_was_unhealthy());
     AddHashes(totals.unhealthy_before(), *progress.mutable_unhealthy_before());
   }
   name_space.Fetchers().Remember(&progress);
-  const bool has_deadline = conditions.deadline > absl::ZeroDuration();
-  if (name_space.bake_s > 0 || has_deadline) EnterStep(name_space.head.rollout().step(), &progress);
+  const bool has_trouble = verdict.kind == RolloutVerdict::kHasTrouble;
+  progress.set_concern(has_trouble ? verdict.why : verdict.metrics.why);
+  progress.set_concerned_group(has_trouble ? verdict.group : 0);
+  EnterStep(name_space.head.rollout().step(), &progress);
   if (name_space.bake_s > 0) decision.move = Bake(name_space, conditions, &progress);
-  if (has_deadline && !decision.move.has_value())
+  if (conditions.deadline > absl::ZeroDuration() && !decision.move.has_value())
     decision.move = WatchDeadline(name_space, conditions, &progress);
   if (IsWorthANote(noted, progress, name_space.bake_s)) {
     progress.set_serial(noted.serial() + 1);
@@ -206,9 +195,10 @@ void RolloutPilot::DecideDepartures(const ConfigNamespace& name_space, Progress*
     const bool is_lost = watched_ - since >= config_limits::kTakenForLost;
     if (!is_lost) *progress->add_departures() = departure;
     if (is_lost && departure.attempt() != ConfigDeparture::START_WITHOUT &&
-        (departure.again() || !sum_.IsLost(departure.client())) &&
-        newly_lost.insert(departure.client()).second)
-      AddLoss(departure, progress);
+        !sum_.IsLost(departure.client()) && newly_lost.insert(departure.client()).second) {
+      ConfigDeparture& added = *lost.Add() = departure;
+      if (static_cast<size_t>(lost.size()) > storage::config_limits::kIdsKept) added.clear_id();
+    }
     if (!is_lost || !departure.has_attempt()) return;
     (*progress->add_crashes() = departure).clear_id();
     CountCrash(departure, 1, progress);
@@ -264,8 +254,6 @@ void RolloutPilot::NoteReporters(const ConfigNamespace& name_space, Progress* pr
   }
   progress->clear_reporters();
   for (const auto& [member, totals] : name_space.totals) {
-    if (totals.had_clients()) progress->set_had_clients(true);
-    if (totals.was_applied()) progress->set_was_applied(true);
     if (totals.selected() == 0 && totals.departures().empty()) continue;
     ConfigRolloutProgress::Reporter& reporter = *progress->add_reporters();
     reporter.set_member_id(member);
@@ -275,26 +263,25 @@ void RolloutPilot::NoteReporters(const ConfigNamespace& name_space, Progress* pr
 
 RolloutPilot::Move RolloutPilot::Bake(const ConfigNamespace& name_space, const Conditions& conditions,
                                       Progress* progress) {
-  const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
   NoteReporters(name_space, progress);
   const RolloutVerdict& verdict = conditions.verdict;
   v1::RolloutWait wait =
       WhyTheClockStands(name_space, sum_, conditions.reaches_members, progress->had_clients());
   // In the first seconds, the members may simply not have counted their clients yet.
-  if (wait == v1::ROLLOUT_WAIT_NO_CLIENT && name_space.guard.names_canaries() && watched_ < settled_at_)
-    wait = v1::ROLLOUT_WAIT_MEMBER;
+  if (wait == v1::ROLLOUT_WAIT_NO_CLIENT && watched_ < settled_at_) wait = v1::ROLLOUT_WAIT_MEMBER;
   const MetricVerdict& metrics = verdict.metrics;
-  const bool metrics_hold = metrics.kind != MetricVerdict::kAllows;
   if (metrics.kind == MetricVerdict::kRestartsClock) baked_ = absl::ZeroDuration();
-  if (metrics_hold && wait == v1::ROLLOUT_WAIT_UNSPECIFIED) wait = v1::ROLLOUT_WAIT_METRIC;
+  if (metrics.kind != MetricVerdict::kAllows && wait == v1::ROLLOUT_WAIT_UNSPECIFIED)
+    wait = v1::ROLLOUT_WAIT_METRIC;
   const bool bakes = wait == v1::ROLLOUT_WAIT_UNSPECIFIED;
   const absl::Duration bake = absl::Seconds(name_space.bake_s);
   if (std::exchange(was_baking_, bakes) && bakes) baked_ = std::min(baked_ + passed_, bake);
   const bool is_baked = bakes && baked_ >= bake && verdict.kind <= RolloutVerdict::kAwaitsDeparture;
-  if (bakes && baked_ >= bake && !is_baked) wait = v1::ROLLOUT_WAIT_EVIDENCE;
-  const bool is_concerned = wait == v1::ROLLOUT_WAIT_EVIDENCE || verdict.kind == RolloutVerdict::kHasTrouble;
-  progress->set_concern(is_concerned ? verdict.why : metrics.why);
-  progress->set_concerned_group(is_concerned ? verdict.group : 0);
+  if (bakes && baked_ >= bake && !is_baked) {
+    wait = v1::ROLLOUT_WAIT_EVIDENCE;
+    progress->set_concern(verdict.why);
+    progress->set_concerned_group(verdict.group);
+  }
   if (!is_baked) {
     unbaked_at_ = watched_;
     baked_since_ = conditions.now;
@@ -304,27 +291,20 @@ RolloutPilot::Move RolloutPilot::Bake(const ConfigNamespace& name_space, const C
   if (awaits_metrics_) wait = v1::ROLLOUT_WAIT_METRIC;
   if (is_baked && !MembersHaveAnswered(name_space, progress)) wait = v1::ROLLOUT_WAIT_MEMBER;
   if (is_baked && conditions.awaits_guard) wait = v1::ROLLOUT_WAIT_GUARD;
-  if (is_baked && (name_space.guard.lost_limit_is_implied() ? verdict.kind == RolloutVerdict::kAwaitsDeparture
-                                                            : AwaitsDepartures(name_space.guard)))
+  if (is_baked && (name_space.judges_crashes ? verdict.kind == RolloutVerdict::kAwaitsDeparture
+                                             : AwaitsDepartures(name_space.guard)))
     wait = v1::ROLLOUT_WAIT_DEPARTURE;
   progress->set_baked_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(baked_)));
   progress->set_wait(wait);
-
-  // A step whose canaries are missing, or have left, must not be skipped.
-  const bool skips = wait == v1::ROLLOUT_WAIT_NO_CLIENT && watched_ >= settled_at_ && !metrics_hold &&
-                     !progress->had_clients() && rollout.step() + 1 < rollout.steps() &&
-                     !name_space.Fetchers().HasCanaries() &&
-                     AnyMember(name_space, [](const auto& totals) { return totals.has_candidates(); });
-  if (!skips && (!is_baked || wait != v1::ROLLOUT_WAIT_UNSPECIFIED)) return std::nullopt;
+  if (!is_baked || wait != v1::ROLLOUT_WAIT_UNSPECIFIED) return std::nullopt;
   internal::ConfigRolloutMove promotion =
       MoveOf(name_space, internal::ConfigRolloutMove::PROMOTE,
              verdict.why.empty() && !metrics.why.empty() ? "warning: " + metrics.why : verdict.why);
   promotion.set_faults_seen(sum_.faults());
-  promotion.set_skips(skips);
   return promotion;
 }
 
-// Rule 7.
+// Rule 8.
 RolloutPilot::Move RolloutPilot::WatchDeadline(const ConfigNamespace& name_space,
                                                const Conditions& conditions, Progress* progress) {
   const RolloutVerdict& verdict = conditions.verdict;

@@ -22,23 +22,11 @@ bool SelectsEverybody(const v1::RolloutStep& step) {
   });
 }
 
-bool LimitsLost(const v1::RolloutGuard& guard) {
-  return guard.has_max_lost() || guard.has_max_lost_percent();
-}
-
 bool LimitsUnhealthy(const v1::RolloutGuard& guard) {
   return guard.has_max_unhealthy() || guard.has_max_unhealthy_percent();
 }
 
-void DropMarks(v1::RolloutPlan* plan) {
-  if (!plan->has_guard()) return;
-  plan->mutable_guard()->clear_weighs_evidence();
-  plan->mutable_guard()->clear_names_canaries();
-  plan->mutable_guard()->clear_lost_limit_is_implied();
-  plan->mutable_guard()->clear_unhealthy_limit_is_implied();
-}
-
-void CompleteForBaking(v1::RolloutPlan* plan) {
+void CompleteSteps(v1::RolloutPlan* plan) {
   const auto add_step = [plan](double percent) { plan->add_steps()->add_selectors()->set_percent(percent); };
   if (plan->steps().empty()) {
     add_step(10);
@@ -46,13 +34,19 @@ void CompleteForBaking(v1::RolloutPlan* plan) {
   }
   // Some faults appear only under full load, and a completed rollout has no guard any more.
   if (std::none_of(plan->steps().begin(), plan->steps().end(), SelectsEverybody)) add_step(100);
-  v1::RolloutGuard& guard = *plan->mutable_guard();
-  if (!guard.has_max_rejected() && !guard.has_max_rejected_percent()) guard.set_max_rejected(0);
-  guard.set_weighs_evidence(true);
-  guard.set_names_canaries(true);
-  if (LimitsLost(guard)) return;
-  guard.set_max_lost_percent(kImpliedPercent);
-  guard.set_lost_limit_is_implied(true);
+  plan->mutable_guard()->set_names_canaries(true);
+}
+
+void ImplyLimits(v1::RolloutGuard* guard) {
+  guard->clear_weighs_evidence();
+  guard->clear_names_canaries();
+  guard->clear_lost_limit_is_implied();
+  guard->clear_unhealthy_limit_is_implied();
+  if (!guard->has_max_rejected() && !guard->has_max_rejected_percent()) guard->set_max_rejected(0);
+  if (!guard->service().empty()) ImplyLimitOnHealth(guard);
+  if (guard->has_max_lost() || guard->has_max_lost_percent()) return;
+  guard->set_max_lost_percent(kImpliedPercent);
+  guard->set_lost_limit_is_implied(true);
 }
 
 absl::Status CheckLimitsOnFaults(const v1::RolloutGuard& guard) {
@@ -80,9 +74,8 @@ absl::Status CompletePlan(v1::RolloutPlan* plan) {
         "days");
   if ((plan->repair() || plan->requires_restart()) && plan->bake_s() == 0)
     return absl::InvalidArgumentError("repair and requires_restart need a bake");
-  DropMarks(plan);
-  if (plan->bake_s() > 0) CompleteForBaking(plan);
-  if (!plan->guard().service().empty()) ImplyLimitOnHealth(plan->mutable_guard());
+  ImplyLimits(plan->mutable_guard());
+  if (plan->bake_s() > 0) CompleteSteps(plan);
   absl::Status status = CheckLimitsOnFaults(plan->guard());
   status.Update(CompleteMetrics(plan));
   status.Update(RolloutSelection::Of(*plan).status());
@@ -93,11 +86,10 @@ void ImplyLimitOnHealth(v1::RolloutGuard* guard) {
   if (LimitsUnhealthy(*guard)) return;
   guard->set_max_unhealthy_percent(kImpliedPercent);
   guard->set_unhealthy_limit_is_implied(true);
-  guard->set_weighs_evidence(true);
 }
 
 absl::Duration DeadlineOf(const ConfigNamespace& rollout) {
-  if (rollout.deadline_s > 0 || !rollout.guard.names_canaries()) return absl::Seconds(rollout.deadline_s);
+  if (rollout.deadline_s > 0 || rollout.bake_s == 0) return absl::Seconds(rollout.deadline_s);
   return absl::Seconds(std::max(3 * rollout.bake_s, rollout.guard.within_s())) + absl::Minutes(10);
 }
 

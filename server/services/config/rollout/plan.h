@@ -9,7 +9,7 @@
 
 namespace cairn::server {
 
-// Adds the steps and limits that `bake_s` and `service` imply. Returns INVALID_ARGUMENT for a wrong plan.
+// Adds the steps and limits that the plan implies. Returns INVALID_ARGUMENT for a wrong plan.
 absl::Status CompletePlan(v1::RolloutPlan* plan);
 
 // Adds the implied limit on the instances of the guard's service, unless the guard has a limit.

@@ -20,8 +20,8 @@ constexpr absl::Duration kLongestMemory = absl::Minutes(10);
 
 }  // namespace
 
-absl::Duration TimeToProve(uint32_t bake_s) {
-  return std::min(absl::Seconds(uint64_t{bake_s} * 2 / 3), kLongestMemory);
+absl::Duration TimeToProve(uint32_t span_s) {
+  return std::min(absl::Seconds(uint64_t{span_s} * 2 / 3), kLongestMemory);
 }
 
 void RolloutRun::Observe(const ConfigNamespace& rollout, const RolloutClient& client,
@@ -54,7 +54,7 @@ void RolloutRun::Observe(const ConfigNamespace& rollout, const RolloutClient& cl
   }
   seen_at = now;
 
-  const bool warns = instance.has_value() && instance->warns && rollout.guard.unhealthy_limit_is_implied();
+  const bool warns = instance.has_value() && instance->warns && rollout.judges_health;
   const bool drains =
       instance.has_value() ? instance->is_by_hand : last_instance.has_value() && !last_instance->has_failed;
   const bool fails = last_instance.has_value() && (!last_instance->is_healthy || warns);
@@ -79,13 +79,13 @@ void RolloutRun::ObserveTarget(const ConfigNamespace& rollout, const RolloutClie
   // A watch that gets the target in its first answer belongs to a start, or to a run that has moved.
   const bool ran_on_base = !client.has_target && !client.version.empty();
   // A young run that is not healthy yet may be doomed already, so its crash counts only as that of a start.
-  const bool is_starting = ran_on_base
-                               ? health != Health::kHealthy && now - opened_at < absl::Seconds(rollout.bake_s)
-                               : client.has_target || !has_reported;
+  const bool is_starting =
+      ran_on_base ? health != Health::kHealthy && now - opened_at < absl::Seconds(rollout.span_s())
+                  : client.has_target || !has_reported;
   attempt = is_start && is_starting ? ConfigDeparture::START
             : ran_on_base           ? ConfigDeparture::APPLY
                                     : ConfigDeparture::NONE;
-  attempt_ends = attempt == ConfigDeparture::START ? opened_at + absl::Seconds(rollout.bake_s)
+  attempt_ends = attempt == ConfigDeparture::START ? opened_at + absl::Seconds(rollout.span_s())
                                                    : now + kMomentAfterChange;
   was_unhealthy_before = ran_on_base && health != Health::kHealthy;
   is_booting = is_booting && !(ran_on_base && has_reported);
@@ -98,11 +98,11 @@ void RolloutRun::TakeOver(const ConfigDeparture& departure, absl::Duration moved
   was_unhealthy_before = was_unhealthy_before || (!departure.has_well_s() && health != Health::kHealthy);
 }
 
-void RolloutRun::End(uint32_t bake_s, absl::Duration now) {
+void RolloutRun::End(uint32_t span_s, absl::Duration now) {
   ended_at = now;
   if (now >= attempt_ends && !(attempt == ConfigDeparture::APPLY && owes_report_since.has_value()))
     attempt = ConfigDeparture::NONE;
-  missed_until = now + (attempt == ConfigDeparture::NONE ? std::min(absl::Seconds(bake_s), kLongestMemory)
+  missed_until = now + (attempt == ConfigDeparture::NONE ? std::min(absl::Seconds(span_s), kLongestMemory)
                                                          : kLongestMemory);
 }
 
@@ -121,19 +121,19 @@ uint64_t RolloutRun::Order(uint32_t tie_break, absl::Duration now) const {
   return rank << 32 | tie_break;
 }
 
-void RolloutRun::CountAge(uint32_t bake_s, absl::Duration now, internal::ConfigRunCounts& counts) const {
-  const absl::Duration bake = absl::Seconds(bake_s), here = now - opened_at;
-  const bool is_counted_once = is_start || here >= (only_fetches ? kTimeToReport : kMoveIsOver);
-  counts.set_steady(counts.steady() + (is_older_than_rollout && HealthyFor(now) >= bake && is_counted_once));
-  counts.set_lasting(counts.lasting() + (here >= bake || (is_older_than_rollout && !is_start) ||
-                                         has_moved_early || last_instance.has_value()));
+bool RolloutRun::Lasts(uint32_t span_s, absl::Duration now) const {
+  return ended_at.value_or(now) - opened_at >= absl::Seconds(span_s) ||
+         (is_older_than_rollout && !is_start) || resumes_from_before || last_instance.has_value();
 }
 
-void RolloutRun::Count(uint32_t bake_s, absl::Duration now, bool is_forgiven,
+void RolloutRun::Count(uint32_t span_s, absl::Duration now, bool is_forgiven,
                        internal::ConfigRunCounts& counts) const {
   const bool is_healthy = health == Health::kHealthy, has_instance = last_instance.has_value();
   if (!ended_at.has_value()) {
-    CountAge(bake_s, now, counts);
+    const bool is_counted_once = is_start || now - opened_at >= (only_fetches ? kTimeToReport : kMoveIsOver);
+    counts.set_steady(counts.steady() +
+                      (is_older_than_rollout && HealthyFor(now) >= absl::Seconds(span_s) && is_counted_once));
+    counts.set_lasting(counts.lasting() + Lasts(span_s, now));
     counts.set_clients(counts.clients() + 1);
     counts.set_fetching(counts.fetching() + only_fetches);
     counts.set_settled(counts.settled() + (HealthyFor(now) >= absl::Minutes(1)));
@@ -146,7 +146,7 @@ void RolloutRun::Count(uint32_t bake_s, absl::Duration now, bool is_forgiven,
   }
   // Wait for a fetcher's TTL too, because only the expiry shows that it has died.
   const absl::Duration proof =
-      TimeToProve(bake_s) + (only_fetches && has_instance ? last_instance->recheck : absl::ZeroDuration());
+      TimeToProve(span_s) + (only_fetches && has_instance ? last_instance->recheck : absl::ZeroDuration());
   const bool is_proven =
       is_forgiven || (!needs_restart && !owes_report_since.has_value() && HealthyOnTargetFor(now) >= proof);
   const bool has_turned = !is_healthy && !was_unhealthy_before;

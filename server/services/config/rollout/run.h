@@ -13,7 +13,7 @@
 namespace cairn::server {
 
 // How long a canary must be healthy. Harm that shows after half a step still needs time to be noticed.
-absl::Duration TimeToProve(uint32_t bake_s);
+absl::Duration TimeToProve(uint32_t span_s);
 
 struct RolloutRun {
   enum class Health : uint8_t { kHealthy, kUnhealthy, kDraining };
@@ -23,12 +23,12 @@ struct RolloutRun {
                const std::optional<InstanceHealth>& instance, absl::Duration now);
   // Continues the time that another member has counted.
   void TakeOver(const internal::ConfigDeparture& departure, absl::Duration moved_at);
-  void End(uint32_t bake_s, absl::Duration now);
+  void End(uint32_t span_s, absl::Duration now);
   // Adds the run to the counts of its namespace. `is_forgiven`: the user's own limit tolerates its earlier
   // loss.
-  void Count(uint32_t bake_s, absl::Duration now, bool is_forgiven, internal::ConfigRunCounts& counts) const;
-  // The part of Count() that gives the namespace its size.
-  void CountAge(uint32_t bake_s, absl::Duration now, internal::ConfigRunCounts& counts) const;
+  void Count(uint32_t span_s, absl::Duration now, bool is_forgiven, internal::ConfigRunCounts& counts) const;
+  // False for a run that may be a short job.
+  bool Lasts(uint32_t span_s, absl::Duration now) const;
   // The leader names the client with the lowest order first.
   uint64_t Order(uint32_t tie_break, absl::Duration now) const;
   absl::Duration HealthyFor(absl::Duration now) const;
@@ -37,9 +37,7 @@ struct RolloutRun {
 
   absl::Duration opened_at;  // of its first watch at this member
   bool is_start = false, is_older_than_rollout = false, only_fetches = false;
-  // The client has moved here soon after the rollout began. Its previous member may have stopped before the
-  // leader stored that member's count of clients, so this member counts the run as lasting.
-  bool has_moved_early = false;
+  bool resumes_from_before = false;  // It has moved here, and had got its last answer before the rollout.
   absl::Duration seen_at = {};
   uint64_t counted = 0;  // the last count at which it was present
 

@@ -6,7 +6,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "server/services/config/limits.h"
-#include "server/services/config/rollout/canaries.h"
 
 namespace cairn::server {
 namespace {
@@ -19,11 +18,6 @@ using storage::config_limits::kIdsKept;
 // A shorter failure of an instance may be an outage of something else. Eureka's client also reports DOWN for
 // a few seconds before it deregisters.
 constexpr absl::Duration kShortFailure = absl::Seconds(15);
-constexpr uint32_t kFailuresOfFlapping = 3;
-// A client that changes its member within this time of a rollout's start has moved early. The time covers the
-// seconds until the leader stores the first counts, and the 13 seconds until a client leaves a frozen member.
-// Without a limit, one short job that reconnects would make the guard wait for a proof that no job can give.
-constexpr absl::Duration kEarlyMove = absl::Seconds(20);
 
 template <typename List>
 bool HasRoom(const List& list, size_t limit) {
@@ -63,16 +57,16 @@ class RolloutRuns::Tally {
       elsewhere_.insert(said.returned().begin(), said.returned().end());
       const internal::ConfigRolloutProgress& progress = said.progress();
       unhealthy_before_.insert(progress.unhealthy_before().begin(), progress.unhealthy_before().end());
+      for (const auto& memory : progress.namespaces()) had_canary_[memory.group()] = memory.had_canary();
       for (const auto* list :
            {&said.departures(), &progress.departures(), &progress.lost(), &progress.crashes()}) {
-        for (const internal::ConfigDeparture& one : *list) missed_.insert({one.run(), one.second_run()});
+        for (const internal::ConfigDeparture& one : *list) missed_.insert(one.run());
       }
     }
   }
 
   void CountAll(const std::vector<RolloutClient>& clients) {
     if (++state_.counts == 1) state_.missed_start = rollout_.totals.contains(totals_.member_id());
-    if (names_canaries_ && rollout_.totals.contains(totals_.member_id())) NoteStoredGroups();
     for (const RolloutClient& client : clients) CountPresent(client);
     state_.runs = state_.rejections = 0;
     for (auto next = state_.clients.begin(); next != state_.clients.end();)
@@ -82,12 +76,8 @@ class RolloutRuns::Tally {
       if (returned_.contains(run) || owner_.closed_.contains(run)) totals_.add_returned(run);
     }
     totals_.set_lost_selected(static_cast<uint32_t>(lost_selected_.size()));
-    if (rollout_.bake_s > 0) totals_.set_had_clients(state_.had_clients);
-    for (auto& [group, counts] : instances_) {
-      counts.set_group(group);
-      totals_.add_groups()->Swap(&counts);
-    }
-    if (names_canaries_) ListNamespaces();
+    totals_.set_had_clients(state_.had_clients);
+    ListNamespaces();
   }
 
  private:
@@ -99,38 +89,13 @@ class RolloutRuns::Tally {
     if (sum_.IsLost(client)) lost_selected_.insert(client);
   }
 
-  // Notes each namespace whose stored size includes this member's clients. The leader stores a size only some
-  // seconds after the members have reported their counts.
-  void NoteStoredGroups() {
-    const auto is_new = [this](const internal::ConfigRunMemory& stored) {
-      return stored.had_canary() && !state_.stored_groups.contains(stored.group());
-    };
-    const auto& memories = rollout_.RolloutProgress().namespaces();
-    if (absl::c_none_of(memories, is_new)) return;
-    std::vector<const internal::ConfigTotals*> all;
-    all.reserve(rollout_.totals.size());
-    for (const auto& [member, said] : rollout_.totals) all.push_back(&said);
-    const RolloutGroups shown(all);
-    for (const internal::ConfigRunMemory& stored : memories) {
-      if (is_new(stored) && stored.size() == shown.by_hash.at(stored.group()).memory.size())
-        state_.stored_groups.insert(stored.group());
-    }
-  }
-
   void CountPresent(const RolloutClient& client) {
     if (missed_.contains(client.run)) returned_.insert(client.run);
-    if (!client.is_selected && !names_canaries_) {
-      if (rollout_.bake_s > 0 && rollout_.selection->IsCandidate(step_, client.identity))
-        has_candidates_ = true;
-      if (const auto known = state_.clients.find(client.client); known != state_.clients.end())
-        known->second.left_silently.reset();
-      return;
-    }
     auto [record, run] = owner_.Follow(rollout_, client);
     run.is_older_than_rollout = run.is_older_than_rollout && !state_.missed_start;
     if (std::exchange(run.counted, state_.counts) == 0 && unhealthy_before_.contains(client.run))
       run.was_unhealthy_before = true;
-    if (names_canaries_ && !client.is_silent) run.starts_before_hang = starts_[record.group];
+    if (!client.is_silent) run.starts_before_hang = starts_[record.group];
     if (const auto moved = sum_.departures().find(client.run);
         moved != sum_.departures().end() && !run.is_start)
       run.TakeOver(moved->second, client.opened_at);
@@ -140,13 +105,12 @@ class RolloutRuns::Tally {
         client.has_target && (record.applied.has_value() || client.state == v1::CONFIG_CLIENT_STATE_APPLIED);
     const bool rejects =
         client.has_target && !has_applied && client.state == v1::CONFIG_CLIENT_STATE_REJECTED;
-    if (names_canaries_) CountRun(client, record, run, rejects);
+    CountRun(client, record, run, rejects);
     if (!client.is_selected) return;
     NoteSelected(client.client);
     // A host that hangs or loses power closes no connection.
     const bool is_unanswered = client.is_silent || (client.identity.has_run_id && !has_applied && !rejects);
-    if (rollout_.bake_s > 0 && is_unanswered && !(names_canaries_ && run.was_unhealthy_before))
-      totals_.set_unanswered(totals_.unanswered() + 1);
+    if (is_unanswered && !run.was_unhealthy_before) totals_.set_unanswered(totals_.unanswered() + 1);
     if (rejects && !record.rejection.has_value()) rejections_.emplace(client.key, client.reason);
     // A client that is back, and has said nothing else, still rejects the target.
     if (rejects || record.rejection.has_value()) return;
@@ -161,7 +125,7 @@ class RolloutRuns::Tally {
       canaries_.emplace_back(client.name_space, client.identity.id);
     if (run.was_unhealthy_before && HasRoom(totals_.unhealthy_before(), kGoneNamed))
       totals_.add_unhealthy_before(client.run);
-    if (!rejects) return CountCanary(record, run, !judges_crashes_ && sum_.IsLost(client.client));
+    if (!rejects) return CountCanary(record, run, !rollout_.judges_crashes && sum_.IsLost(client.client));
     counts.set_clients(counts.clients() + 1);
     counts.set_rejecting(counts.rejecting() + 1);
   }
@@ -169,7 +133,7 @@ class RolloutRuns::Tally {
   void CountCanary(const Client& record, const RolloutRun& run, bool is_forgiven) {
     internal::ConfigRunCounts& counts = GroupOf(record.group);
     const uint32_t unhealthy = counts.unhealthy();
-    run.Count(rollout_.bake_s, now_, is_forgiven, counts);
+    run.Count(rollout_.span_s(), now_, is_forgiven, counts);
     if (counts.unhealthy() > unhealthy && record.may_be_named && HasRoom(counts.unhealthy_ids(), kIdsKept))
       counts.add_unhealthy_ids(record.id);
   }
@@ -183,8 +147,7 @@ class RolloutRuns::Tally {
       next = keeps ? std::next(next) : record.runs.erase(next);
     }
     state_.runs += record.runs.size();
-    if (names_canaries_) CountEarlyEnds(record);
-    if (names_canaries_ && !is_present) CountMissing(record);
+    if (!is_present) CountMissing(record);
     CountInstance(record);
     if (record.rejection.has_value()) {
       ++state_.rejections;
@@ -208,23 +171,22 @@ class RolloutRuns::Tally {
     if (run.only_fetches && !run.ended_at.has_value()) EndFetcher(record, run);
     if (!run.ended_at.has_value())
       return !run.only_fetches && now_ - run.seen_at < 2 * config_limits::kTakenForLost;
-    const bool is_back =
-        elsewhere_.contains(hash) ||
-        (run.fate == Fate::kCrashed && names_canaries_ && !run.only_fetches && !sum_.HasCrashed(hash) &&
-         HasRoom(rollout_.RolloutProgress().crashes(), kGoneNamed));
+    const bool is_back = elsewhere_.contains(hash) ||
+                         (run.fate == Fate::kCrashed && !run.only_fetches && !sum_.HasCrashed(hash) &&
+                          HasRoom(rollout_.RolloutProgress().crashes(), kGoneNamed));
     if (is_back || (run.fate == Fate::kUndecided && owner_.closed_.contains(hash))) {
       record.instance = {};
       run.fate = Fate::kClosed;
       if (is_back) return false;
     }
     if (run.fate == Fate::kUndecided) ListDeparture(client, record, hash, run);
-    if (run.fate != Fate::kClosed && run.is_silent && judges_crashes_) {
+    if (run.fate != Fate::kClosed && run.is_silent && rollout_.judges_crashes) {
       run.starts_before_hang = std::min(run.starts_before_hang, starts_[record.group]);
       run.is_silent = starts_[record.group] <= run.starts_before_hang;
       if (run.is_silent) return true;
     }
     run.is_silent = false;
-    return run.fate == Fate::kUndecided || (names_canaries_ && now_ < run.missed_until);
+    return run.fate == Fate::kUndecided || now_ < run.missed_until;
   }
 
   // A fetcher has ended if its instance has expired or gone. Otherwise another member judges it now, or it
@@ -234,7 +196,7 @@ class RolloutRuns::Tally {
     if (instance.has_value() && !instance->is_silent) return;
     const bool has_died = instance.has_value() || (run.health == RolloutRun::Health::kUnhealthy &&
                                                    now_ - run.health_since > kShortFailure);
-    run.End(rollout_.bake_s, now_);
+    run.End(rollout_.span_s(), now_);
     run.fate = has_died ? Fate::kCrashed : Fate::kClosed;
     state_.dead_fetchers[record.group] += has_died;
     if (!has_died) record.instance = {.was_healthy = record.instance.was_healthy};
@@ -245,41 +207,17 @@ class RolloutRuns::Tally {
     departure.set_client(client);
     departure.set_run(hash);
     if (record.may_be_named && HasRoom(totals_.departures(), kIdsKept)) departure.set_id(record.id);
-    if (names_canaries_ && run.ended_at.has_value()) {
-      departure.set_group(record.group);
-      departure.set_attempt(run.attempt);
-      const absl::Duration healthy = std::max(run.HealthyOnTargetFor(*run.ended_at), absl::ZeroDuration());
-      if (!run.was_unhealthy_before && (!run.is_booting || healthy > absl::ZeroDuration()))
-        departure.set_well_s(static_cast<uint32_t>(absl::ToInt64Seconds(healthy)));
-    }
+    departure.set_group(record.group);
+    departure.set_attempt(run.attempt);
+    const absl::Duration healthy =
+        std::max(run.HealthyOnTargetFor(run.ended_at.value_or(now_)), absl::ZeroDuration());
+    if (!run.was_unhealthy_before && (!run.is_booting || healthy > absl::ZeroDuration()))
+      departure.set_well_s(static_cast<uint32_t>(absl::ToInt64Seconds(healthy)));
     if (sum_.IsCounted(departure)) {
       run.fate = Fate::kCrashed;
     } else if (HasRoom(totals_.departures(), kGoneNamed)) {
       *totals_.add_departures() = std::move(departure);
     }
-  }
-
-  // Adds a client to the namespace's size if it has ended before the leader could store that size. Otherwise
-  // a release that ends all clients at once would leave a size of zero, and would need no proof.
-  void CountEarlyEnds(const Client& record) {
-    const auto has_ended_early = [&](const auto& entry) {
-      return entry.second.HasEndedOnTarget() &&
-             (entry.second.counted == 0 || !state_.stored_groups.contains(record.group));
-    };
-    if (absl::c_none_of(record.runs, has_ended_early)) return;
-    internal::ConfigRunCounts ended, present;
-    for (const auto& entry : record.runs) {
-      const RolloutRun& run = entry.second;
-      if (run.counted == state_.counts || has_ended_early(entry))
-        run.CountAge(rollout_.bake_s, run.ended_at.value_or(now_),
-                     run.ended_at.has_value() ? ended : present);
-    }
-    // All runs with one id are one client.
-    const bool adds_steady = ended.steady() > 0 && present.steady() == 0;
-    if (!adds_steady && ended.lasting() == 0) return;
-    internal::ConfigRunCounts& counts = GroupOf(record.group);
-    counts.set_steady(counts.steady() + adds_steady);
-    counts.set_lasting(counts.lasting() + (ended.lasting() > 0));
   }
 
   // Without the runs that have left, a restart loop would look healthy whenever its programs are down.
@@ -288,9 +226,10 @@ class RolloutRuns::Tally {
     for (const auto& [hash, run] : record.runs) {
       if (!run.HasEndedOnTarget()) continue;
       if (run.is_silent) return CountCanary(record, run, /*is_forgiven=*/false);
-      // Report every ended run at first, so that the leader learns that the namespace had a canary.
-      has_left = has_left || !state_.stored_groups.contains(record.group) ||
-                 (!run.needs_restart && (judges_crashes_ || run.fate == Fate::kClosed));
+      if (run.Lasts(rollout_.span_s(), now_)) GroupOf(record.group).set_lasting(1);
+      // Report every ended run until the leader has learnt that the namespace had a canary.
+      has_left = has_left || !had_canary_[record.group] ||
+                 (!run.needs_restart && (rollout_.judges_crashes || run.fate == Fate::kClosed));
     }
     if (has_left) GroupOf(record.group).set_left(GroupOf(record.group).left() + 1);
   }
@@ -299,8 +238,6 @@ class RolloutRuns::Tally {
     Client::Instance& known = record.instance;
     if (!known.was_healthy || !instance_ids_.insert(record.id).second) return;
     const std::optional<InstanceHealth> health = owner_.InstanceOf(rollout_.guard, record.id);
-    if (rollout_.guard.unhealthy_limit_is_implied() && rollout_.bake_s == 0)
-      CountLastingFailure(record, health);
     // A successor with the same id may begin as critical, as Consul's instances do.
     if (!health.has_value() || health->create_revision != known.revision) return known.revision.reset();
     totals_.set_instances(totals_.instances() + 1);
@@ -311,28 +248,9 @@ class RolloutRuns::Tally {
       totals_.add_unhealthy_ids(record.id);
   }
 
-  // The registry removes a failed instance after a while. It then still counts as failed.
-  void CountLastingFailure(Client& record, const std::optional<InstanceHealth>& health) {
-    Client::Instance& known = record.instance;
-    if (health.has_value() && !health->has_failed) known.failed_at.reset();
-    if (now_ - known.last_failed_at > absl::Minutes(1)) known.failures = 0;
-    if (health.has_value() && health->has_failed) {
-      known.failures += !known.failed_at.has_value();
-      known.failed_at = known.failed_at.value_or(now_);
-      known.last_failed_at = now_;
-    }
-    if (!health.has_value() && !known.failed_at.has_value()) return;
-    const bool lasts =
-        now_ - known.failed_at.value_or(now_) > kShortFailure + health.value_or(InstanceHealth()).recheck;
-    internal::ConfigGroupCounts& counts = instances_[record.group];
-    counts.set_instances(counts.instances() + 1);
-    counts.set_critical(counts.critical() + (lasts || known.failures >= kFailuresOfFlapping));
-  }
-
   void ListRejections() {
     totals_.set_rejected(static_cast<uint32_t>(rejections_.size()));
     totals_.set_selected(totals_.selected() + totals_.rejected());
-    if (has_candidates_ && totals_.selected() == 0) totals_.set_has_candidates(true);
     for (const auto& [key, reason] : rejections_) {
       if (!HasRoom(totals_.rejected_by(), config_limits::kRejectionsRemembered)) break;
       totals_.add_rejected_by(ConfigClientHash(key));
@@ -384,17 +302,14 @@ class RolloutRuns::Tally {
   Rollout& state_ = owner_.Of(rollout_);
   const absl::Duration now_ = owner_.loop_.Now();
   const uint32_t step_ = rollout_.head.rollout().step();
-  const bool names_canaries_ = rollout_.guard.names_canaries(),
-             judges_crashes_ = rollout_.guard.lost_limit_is_implied();
   const storage::RolloutSum sum_ = rollout_.RolloutTotals();
-  bool has_candidates_ = false;
   std::set<uint64_t> missed_, returned_, elsewhere_, lost_selected_, unhealthy_before_;
   absl::flat_hash_set<std::string> instance_ids_;
   std::vector<std::pair<std::string, std::string>> canaries_;
   std::map<std::string, std::string> rejections_;  // by key
   std::map<uint64_t, uint32_t> starts_;            // by group, at all members
   std::map<uint64_t, internal::ConfigRunCounts> groups_;
-  std::map<uint64_t, internal::ConfigGroupCounts> instances_;
+  std::map<uint64_t, bool> had_canary_;  // by group, as the leader has stored it
 };
 
 void RolloutRuns::Count(const ConfigNamespace& rollout, const std::vector<RolloutClient>& clients,
@@ -409,7 +324,7 @@ internal::ConfigRunCounts RolloutRuns::CountAlone(const ConfigNamespace& rollout
   run.Observe(rollout, client, InstanceOf(rollout.guard, client.instance_id), loop_.Now());
   internal::ConfigRunCounts counts;
   counts.set_group(ConfigGroupHash(client.name_space));
-  run.Count(rollout.bake_s, loop_.Now(), /*is_forgiven=*/false, counts);
+  run.Count(rollout.span_s(), loop_.Now(), /*is_forgiven=*/false, counts);
   AddShare(rollout, client, run, state.began_at, loop_.Now(), counts);
   state.had_clients = state.had_clients || counts.shares() > 0;
   return counts;
@@ -435,12 +350,11 @@ std::pair<RolloutRuns::Client&, RolloutRun&> RolloutRuns::Follow(const ConfigNam
                         .try_emplace(client.run, RolloutRun{client.opened_at, client.is_start, is_older,
                                                             client.only_fetches})
                         .first->second;
-  run.has_moved_early = !run.is_start && !state.missed_start && run.opened_at <= state.began_at + kEarlyMove;
+  run.resumes_from_before = client.resumes_from != 0 && client.resumes_from < rollout.head.rollout().id();
   const std::optional<InstanceHealth> health = InstanceOf(rollout.guard, client.instance_id);
   run.Observe(rollout, client, health, now);
   state.had_clients = state.had_clients || client.is_selected ||
-                      (rollout.guard.names_canaries() &&
-                       rollout.selection->ShareOf(rollout.head.rollout().step(), client.identity) > 0);
+                      rollout.selection->ShareOf(rollout.head.rollout().step(), client.identity) > 0;
   if (!client.is_selected) return {record, run};
   record.had_target_at = now;
   state.was_applied =
@@ -484,9 +398,7 @@ void RolloutRuns::OnReport(const ConfigNamespace& rollout, const RolloutClient& 
 
 void RolloutRuns::OnLeave(const ConfigNamespace& rollout, const RolloutClient& client) {
   Rollout& state = Of(rollout);
-  if ((!client.has_target && !rollout.guard.names_canaries()) ||
-      ++state.runs > config_limits::kRunsRemembered)
-    return;
+  if (++state.runs > config_limits::kRunsRemembered) return;
   const absl::Duration now = loop_.Now();
   RolloutClient last = client;
   last.is_silent = state.clients[client.client].runs.contains(client.run) &&
@@ -498,9 +410,9 @@ void RolloutRuns::OnLeave(const ConfigNamespace& rollout, const RolloutClient& c
   const bool may_have_crashed =
       !rejects && (client.identity.has_run_id || client.has_reported) && !closed_.contains(client.run);
   const bool is_young_start =
-      !client.is_selected && run.is_start && now - run.opened_at < absl::Seconds(rollout.bake_s);
+      !client.is_selected && run.is_start && now - run.opened_at < absl::Seconds(rollout.span_s());
   if (!client.has_target && !is_young_start) return;
-  run.End(rollout.bake_s, now);
+  run.End(rollout.span_s(), now);
   run.fate = may_have_crashed ? Fate::kUndecided : Fate::kClosed;
   if (!client.has_target) {
     run.attempt = internal::ConfigDeparture::START_WITHOUT;

@@ -35,6 +35,7 @@ class RolloutRuns final : public RolloutObserver {
   void OnClose(uint64_t run) override;
   void OnElsewhere(uint64_t client, uint64_t run, const std::string& version) override;
   void ForgetEnded(const ConfigCatalog& catalog);
+  void Forget(int64_t rollout) { rollouts_.erase(rollout); }
 
   // Call it about once a second, with all clients that the rollout can reach.
   void Count(const ConfigNamespace& rollout, const std::vector<RolloutClient>& clients,
@@ -44,9 +45,6 @@ class RolloutRuns final : public RolloutObserver {
   std::optional<InstanceHealth> InstanceOf(const v1::RolloutGuard& guard, std::string_view id) const;
   // Returns when the member last saw that client with the target.
   std::optional<absl::Duration> LastSeen(const ConfigNamespace& rollout, uint64_t client);
-  void ForgetInstance(const ConfigNamespace& rollout, uint64_t client) {
-    Of(rollout).clients[client].instance = {};
-  }
 
  private:
   // The runs with one id, and what the user's own limits count once for all of them.
@@ -68,9 +66,6 @@ class RolloutRuns final : public RolloutObserver {
     struct Instance {
       bool was_healthy = false;              // on the target
       std::optional<int64_t> revision = {};  // of the registration that was healthy
-      std::optional<absl::Duration> failed_at = {};
-      uint32_t failures = 0;
-      absl::Duration last_failed_at = {};
     } instance;
   };
   struct Rollout {
@@ -78,8 +73,6 @@ class RolloutRuns final : public RolloutObserver {
     absl::Duration began_at;
     std::map<uint64_t, Client> clients = {};
     std::map<uint64_t, uint32_t> dead_fetchers = {};  // by group
-    // The leader has stored that these groups had a canary, and a size that includes this member's clients.
-    std::set<uint64_t> stored_groups = {};
     std::vector<std::pair<std::string, std::string>> canaries =
         {};  // the namespaces and ids of the last count
     uint64_t counts = 0;

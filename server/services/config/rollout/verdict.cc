@@ -16,6 +16,8 @@ using internal::ConfigDeparture;
 
 constexpr absl::Duration kTimeToReplace = absl::Minutes(3);
 constexpr absl::Duration kTimeWithoutCanary = absl::Seconds(90);
+// A step without a bake may last for weeks, in which a fleet shrinks for other reasons.
+constexpr absl::Duration kTimeToKeepSize = absl::Minutes(15);
 // The leader waits this long for a member that has not counted yet. A repair waits until a lost member's
 // clients have moved.
 constexpr absl::Duration kTimeToCount = absl::Seconds(3), kTimeToMove = absl::Seconds(20);
@@ -43,69 +45,18 @@ std::string Named(const Ids& ids, uint32_t count) {
 uint32_t Surplus(uint32_t a, uint32_t b) { return a - std::min(a, b); }
 bool IsOverATenth(uint32_t part, uint32_t whole) { return uint64_t{part} * 10 > whole; }
 
-// Applies the plan's limits to all namespaces together. Returns the reason for an abort, or "".
-std::string JudgeLimits(const RolloutFacts& facts, const storage::RolloutSum& sum) {
-  const v1::RolloutGuard& guard = facts.rollout.guard;
-  const uint64_t target = facts.rollout.head.rollout().target();
-  std::string limit =
-      BrokenLimit(sum.rejected(), sum.selected(), guard.has_max_rejected(), guard.max_rejected(),
-                  guard.has_max_rejected_percent() && sum.selected() > 0, guard.max_rejected_percent());
-  if (!limit.empty())
-    return absl::StrCat(sum.rejected(), " of ", sum.selected(), " clients rejected it, and at most ", limit,
-                        " may");
-  if (facts.step_over.has_value() &&
-      (sum.selected() == 0 || 100.0 * sum.applied() < guard.min_applied_percent() * sum.selected())) {
-    return absl::StrCat(sum.applied(), " of ", sum.selected(), " clients have applied it",
-                        sum.gone() == 0 ? "" : absl::StrCat(" (", sum.gone(), " sent it and gone)"), " ",
-                        guard.within_s(), " s after step ", *facts.step_over + 1, " began, and at least ",
-                        guard.min_applied_percent(), " % must");
-  }
-  const uint32_t instances = std::max(sum.instances(), sum.unhealthy());
-  limit = BrokenLimitOnHealth(guard, sum.unhealthy(), instances);
-  if (!limit.empty() && !guard.unhealthy_limit_is_implied()) {
-    return absl::StrCat(sum.unhealthy(), " of ", instances, " instances of ", guard.service(),
-                        " became unhealthy on release ", target, ", and at most ", limit, " may",
-                        Named(sum.unhealthy_ids(), sum.unhealthy()));
-  }
-  limit = BrokenLimit(sum.lost(), sum.reached(), guard.has_max_lost(), guard.max_lost(),
-                      guard.has_max_lost_percent(), guard.max_lost_percent());
-  if (limit.empty() || guard.lost_limit_is_implied()) return "";
-  return absl::StrCat(sum.lost(), " of ", sum.reached(), " clients were lost on release ", target,
-                      ", and at most ", limit, " may be", Named(sum.lost_ids(), sum.lost()));
-}
-
-// The only implied rule of a plan without a bake.
-RolloutVerdict JudgeLastingFailures(const RolloutFacts& facts, const storage::RolloutSum& sum) {
-  std::map<uint64_t, std::pair<uint32_t, uint32_t>> groups;
-  for (const internal::ConfigTotals* totals : facts.totals) {
-    for (const internal::ConfigGroupCounts& counts : totals->groups()) {
-      groups[counts.group()].first += counts.critical();
-      groups[counts.group()].second += counts.instances();
-    }
-  }
-  for (const auto& [hash, counts] : groups) {
-    const auto [critical, instances] = counts;
-    if (facts.may_lack_clients || !IsOverATenth(critical, instances)) continue;
-    return {RolloutVerdict::kAborts,
-            absl::StrCat(critical, " of ", instances, " instances of ", facts.rollout.guard.service(),
-                         " became unhealthy on release ", facts.rollout.head.rollout().target(),
-                         ", and do not recover",
-                         sum.unhealthy() == critical ? Named(sum.unhealthy_ids(), critical) : ""),
-            hash};
-  }
-  return {};
-}
-
-// Applies the rules of a guard that names canaries.
-class CanaryJudge {
+// The first rule that applies decides. Rules 1 and 2 are in canaries.cc, and rule 8 is in pilot.cc.
+class ClientJudge {
  public:
-  CanaryJudge(const RolloutFacts& facts, const storage::RolloutSum& sum) : facts_(facts), sum_(sum) {
-    for (const auto& [run, each] : sum.departures())
-      undecided_[{each.group(), each.attempt()}] += sum.IsUndecided(each);
+  explicit ClientJudge(const RolloutFacts& facts) : facts_(facts) {
+    for (const internal::ConfigTotals* totals : facts.totals) sum_.Add(*totals);
+    for (const auto& [run, each] : sum_.departures())
+      undecided_[{each.group(), each.attempt()}] += sum_.IsUndecided(each);
   }
 
   RolloutVerdict Judge() {
-    // Rule 8. Clients that were down at the start show only when they start again without the release.
+    if (std::string why = JudgeReports(); !why.empty()) return {RolloutVerdict::kAborts, std::move(why)};
+    // Rule 4. Clients that were down at the start show only when they start again without the release.
     const bool may_skip = rollout_.repair && !rollout_.head.rollout().has_paused_by();
     const bool is_outage =
         may_skip && (rollout_.canaries.steps() == 0
@@ -118,8 +69,11 @@ class CanaryJudge {
       return {RolloutVerdict::kCompletes,
               "the repair skipped its steps, because most clients were down, or had not been healthy for a "
               "minute"};
+    if (std::string why = JudgeOwnLimits(); !why.empty()) return {RolloutVerdict::kAborts, std::move(why)};
     RolloutVerdict worst = JudgeTogether();
     for (auto& [hash, group] : groups_.by_hash) {
+      if (rollout_.bake_s == 0 && facts_.step_age > kTimeToKeepSize)
+        group.memory.set_size(std::min(group.memory.size(), group.counts.clients()));
       RolloutVerdict verdict = group.IsReached() && !facts_.unreachable_groups.contains(hash)
                                    ? JudgeGroup(hash, group)
                                    : RolloutVerdict();
@@ -128,6 +82,8 @@ class CanaryJudge {
       if (std::pair(verdict.kind, !verdict.why.empty()) > std::pair(worst.kind, !worst.why.empty()))
         worst = {verdict.kind, std::move(verdict.why), hash};
     }
+    // Without a bake, a person decides whether the proof suffices.
+    if (rollout_.bake_s == 0 && worst.kind < RolloutVerdict::kHasTrouble) worst = {};
     for (const auto& [hash, group] : groups_.by_hash) worst.memory.push_back(group.memory);
     // A canary that only moves between members must not free its place.
     if (has_counts && groups_.had_clients && !(rollout_.HasNamedStep() && facts_.may_lack_clients))
@@ -143,6 +99,40 @@ class CanaryJudge {
     const absl::Duration since = known == facts_.timers.end() ? facts_.now : known->second;
     timers_[{group, condition}] = since;
     return facts_.now - since >= time;
+  }
+
+  // Rule 3. Returns the reason for an abort, or "".
+  std::string JudgeReports() const {
+    const uint32_t selected = sum_.selected();
+    const std::string limit =
+        BrokenLimit(sum_.rejected(), selected, guard_.has_max_rejected(), guard_.max_rejected(),
+                    guard_.has_max_rejected_percent() && selected > 0, guard_.max_rejected_percent());
+    if (!limit.empty())
+      return absl::StrCat(sum_.rejected(), " of ", selected, " clients rejected it, and at most ", limit,
+                          " may");
+    if (!facts_.step_over.has_value() ||
+        (selected > 0 && 100.0 * sum_.applied() >= guard_.min_applied_percent() * selected))
+      return "";
+    return absl::StrCat(sum_.applied(), " of ", selected, " clients have applied it",
+                        sum_.gone() == 0 ? "" : absl::StrCat(" (", sum_.gone(), " sent it and gone)"), " ",
+                        guard_.within_s(), " s after step ", *facts_.step_over + 1, " began, and at least ",
+                        guard_.min_applied_percent(), " % must");
+  }
+
+  // The user's thresholds for rules 5 and 6, which count all namespaces together. Returns the same.
+  std::string JudgeOwnLimits() const {
+    const uint32_t instances = std::max(sum_.instances(), sum_.unhealthy());
+    std::string limit = BrokenLimitOnHealth(guard_, sum_.unhealthy(), instances);
+    if (!rollout_.judges_health && !limit.empty()) {
+      return absl::StrCat(sum_.unhealthy(), " of ", instances, " instances of ", guard_.service(),
+                          " became unhealthy on ", release_, ", and at most ", limit, " may",
+                          Named(sum_.unhealthy_ids(), sum_.unhealthy()));
+    }
+    limit = BrokenLimit(sum_.lost(), sum_.reached(), guard_.has_max_lost(), guard_.max_lost(),
+                        guard_.has_max_lost_percent(), guard_.max_lost_percent());
+    if (rollout_.judges_crashes || limit.empty()) return "";
+    return absl::StrCat(sum_.lost(), " of ", sum_.reached(), " clients were lost on ", release_,
+                        ", and at most ", limit, " may be", Named(sum_.lost_ids(), sum_.lost()));
   }
 
   RolloutVerdict JudgeTogether() const {
@@ -167,44 +157,46 @@ class CanaryJudge {
   RolloutVerdict JudgeGroup(uint64_t hash, RolloutGroup& group) {
     const internal::ConfigRunCounts& counts = group.counts;
     const internal::ConfigRunMemory& memory = group.memory;
-    const std::string release = absl::StrCat("release ", rollout_.head.rollout().target());
     const auto lost_ids = [&] {
       return groups_.by_hash.size() == 1 ? Named(sum_.lost_ids(), sum_.lost()) : "";
     };
-    // Rule 4. JudgeLimits() counts the rejections.
+    // Rule 5.
     const uint32_t survivors = std::max(counts.canaries() - counts.started(), memory.survivors());
-    if (judges_crashes_ && memory.apply_crashes() > survivors) {
+    if (rollout_.judges_crashes && memory.apply_crashes() > survivors) {
       return {RolloutVerdict::kAborts,
               absl::StrCat(memory.apply_crashes(), " of ", memory.apply_crashes() + survivors,
-                           " clients were lost within five seconds of applying ", release, lost_ids())};
+                           " clients were lost within five seconds of applying ", release_, lost_ids())};
     }
     group.memory.set_survivors(std::max(memory.survivors(), counts.survivors()));
-    // Rule 5.
     const uint32_t excused = 2 * memory.crashed_without();
-    if (judges_crashes_ && Surplus(memory.start_crashes(), excused) > std::max(counts.started(), 1U)) {
+    if (rollout_.judges_crashes &&
+        Surplus(memory.start_crashes(), excused) > std::max(counts.started(), 1U)) {
       return {RolloutVerdict::kAborts,
               absl::StrCat(memory.start_crashes(), " of ", memory.start_crashes() + counts.started(),
-                           " starts on ", release, " were lost soon afterwards", lost_ids())};
+                           " starts on ", release_, " were lost soon afterwards", lost_ids())};
     }
     // Rule 6.
     const bool is_calm = Lasts(hash, RolloutCondition::kCalm,
                                2 * counts.unhealthy_others() <= counts.others(), absl::Minutes(1));
-    if (judges_health_ && is_calm && IsOverATenth(counts.harmed(), counts.canaries())) {
+    if (rollout_.judges_health && is_calm && IsOverATenth(counts.harmed(), counts.canaries())) {
       return {RolloutVerdict::kAborts,
               absl::StrCat(counts.harmed(), " of ", counts.canaries(),
-                           " clients have been unhealthy or silent on ", release, " for a minute",
+                           " clients have been unhealthy or silent on ", release_, " for a minute",
                            Named(counts.unhealthy_ids(), counts.unhealthy()))};
     }
     const uint32_t crashes = memory.crashes() + counts.dead_fetchers();
-    const uint32_t missing = Surplus(memory.size(), counts.clients() + (judges_crashes_ ? 0 : crashes)),
+    const uint32_t missing =
+                       Surplus(memory.size(), counts.clients() + (rollout_.judges_crashes ? 0 : crashes)),
                    dead = std::min(missing, crashes);
-    const bool are_dead = judges_crashes_ && dead > 1 && IsOverATenth(dead, memory.size());
+    const bool are_dead = rollout_.judges_crashes && dead > 1 && IsOverATenth(dead, memory.size());
     // A member that restarts forgets its fetchers, which then look as if they had left.
-    const bool is_short = are_dead || (!memory.had_fetchers() && missing > 1 && 2 * missing > memory.size());
+    const bool is_short =
+        (facts_.hears_all_members || facts_.step_age >= kTimeToCount) &&
+        (are_dead || (!memory.had_fetchers() && missing > 1 && 2 * missing > memory.size()));
     const std::string shortage =
         !is_short ? ""
                   : absl::StrCat(are_dead ? dead : missing, " of ", memory.size(),
-                                 are_dead ? " clients were lost on " : " clients have left during ", release,
+                                 are_dead ? " clients were lost on " : " clients have left during ", release_,
                                  ", and are not back", are_dead ? lost_ids() : "");
     if (Lasts(hash, RolloutCondition::kShort, is_short, kTimeToReplace))
       return {RolloutVerdict::kAborts, shortage};
@@ -220,7 +212,7 @@ class CanaryJudge {
     const uint32_t starts = undecided_[{hash, ConfigDeparture::START}];
     const bool is_open = undecided_[{hash, ConfigDeparture::APPLY}] > 0 ||
                          (starts > 0 && memory.start_crashes() + starts > excused);
-    if (proof.kind == RolloutVerdict::kReady && judges_crashes_ && is_open)
+    if (proof.kind == RolloutVerdict::kReady && rollout_.judges_crashes && is_open)
       return {RolloutVerdict::kAwaitsDeparture, "clients keep leaving soon after they get the release"};
     return proof;
   }
@@ -228,7 +220,7 @@ class CanaryJudge {
   // Unhealthy canaries hold no step while they fit into the user's own limit, unless none has ever been
   // healthy.
   bool ToleratesUnhealthy() const {
-    return !judges_health_ && all_.proven() + sum_.unhealthy() > 0 &&
+    return !rollout_.judges_health && all_.proven() + sum_.unhealthy() > 0 &&
            BrokenLimitOnHealth(guard_, all_.unhealthy(), all_.canaries()).empty();
   }
 
@@ -243,12 +235,12 @@ class CanaryJudge {
             "the release is unproven, because all its canaries need a restart to use it"};
   }
 
-  // Rule 3, and the timer of rule 2.
+  // Rule 7, and the timer of rule 2.
   RolloutVerdict JudgeProof(uint64_t hash, RolloutGroup& group) {
     const internal::ConfigRunCounts& counts = group.counts;
     const internal::ConfigRunMemory& memory = group.memory;
     // If a young namespace has lost all its clients, nothing shows that they were jobs.
-    const bool has_died_out = judges_crashes_ && counts.clients() == 0 &&
+    const bool has_died_out = rollout_.judges_crashes && counts.clients() == 0 &&
                               memory.crashes() + undecided_[{hash, ConfigDeparture::NONE}] > 0;
     const uint32_t places = std::max<uint32_t>(group.Places(memory.share()), has_died_out);
     const uint32_t unregistered = memory.had_instances() && !memory.had_others() ? counts.unregistered() : 0;
@@ -275,33 +267,22 @@ class CanaryJudge {
   }
 
   const RolloutFacts& facts_;
-  const storage::RolloutSum& sum_;
+  storage::RolloutSum sum_;
   const ConfigNamespace& rollout_ = facts_.rollout;
   const v1::RolloutGuard& guard_ = rollout_.guard;
-  const bool judges_crashes_ = guard_.lost_limit_is_implied();
-  const bool judges_health_ = guard_.service().empty() || guard_.unhealthy_limit_is_implied();
+  const std::string release_ = absl::StrCat("release ", rollout_.head.rollout().target());
   RolloutGroups groups_{facts_.totals};
   const internal::ConfigRunCounts& all_ = groups_.all;
   std::map<std::pair<uint64_t, ConfigDeparture::Attempt>, uint32_t> undecided_;
   RolloutTimers timers_;
 };
 
-RolloutVerdict JudgeClients(const RolloutFacts& facts) {
-  storage::RolloutSum sum;
-  for (const internal::ConfigTotals* totals : facts.totals) sum.Add(*totals);
-  if (std::string broken = JudgeLimits(facts, sum); !broken.empty())
-    return {RolloutVerdict::kAborts, std::move(broken)};
-  if (facts.rollout.guard.names_canaries()) return CanaryJudge(facts, sum).Judge();
-  return facts.rollout.guard.unhealthy_limit_is_implied() ? JudgeLastingFailures(facts, sum)
-                                                          : RolloutVerdict();
-}
-
 }  // namespace
 
 RolloutVerdict JudgeRollout(const RolloutFacts& facts) {
   const ConfigNamespace& rollout = facts.rollout;
   const internal::ConfigRolloutRecord& record = rollout.head.rollout();
-  RolloutVerdict verdict = JudgeClients(facts);
+  RolloutVerdict verdict = ClientJudge(facts).Judge();
   verdict.metrics =
       JudgeMetrics({rollout.guard, record.target(), record.step(), rollout.repair}, facts.metrics, facts.now);
   if (verdict.metrics.kind == MetricVerdict::kAborts && verdict.kind < RolloutVerdict::kCompletes)

@@ -169,9 +169,13 @@ void Publisher::FindService(const CallPtr& call) {
 void Publisher::CheckRolloutPlan(const CallPtr& call) {
   rollouts_.survey().CheckPlan(
       call->name, call->rollout, call->service_was_found,
-      [call, next = Then(call, &Publisher::TryMetrics)](const absl::StatusOr<std::string>& warning) mutable {
-        if (warning.ok() && !warning->empty()) call->rollout_warnings.push_back(*warning);
-        next(warning.status());
+      [call, can_store = store_.kernel().store().level() >= storage::Level::kSafeChoices,
+       next = Then(call, &Publisher::TryMetrics)](const absl::StatusOr<RolloutCensus>& census) mutable {
+        if (!census.ok()) return next(census.status());
+        if (!census->warning.empty()) call->rollout_warnings.push_back(census->warning);
+        if (can_store)
+          call->command.mutable_namespaces()->Assign(census->namespaces.begin(), census->namespaces.end());
+        next(absl::OkStatus());
       });
 }
 

@@ -1,6 +1,7 @@
 #include "server/services/config/service/rollout_survey.h"
 
 #include <array>
+#include <deque>
 #include <functional>
 #include <iterator>
 #include <set>
@@ -14,6 +15,7 @@
 #include "common/names/names.h"
 #include "server/core/kernel/ask_members.h"
 #include "server/services/config/limits.h"
+#include "server/services/config/rollout/canaries.h"
 
 namespace cairn::server {
 namespace {
@@ -80,12 +82,12 @@ RolloutSurvey::RolloutSurvey(ConfigStore& store, RolloutDesk::Clients clients, M
   queries_.SetHandler(QueryKind::kConfigServices, std::bind_front(&RolloutSurvey::AnswerServices, this));
   queries_.SetHandler(QueryKind::kConfigHasInstance,
                       std::bind_front(&RolloutSurvey::AnswerHasInstance, this));
-  queries_.SetHandler(QueryKind::kConfigFetchers, std::bind_front(&RolloutSurvey::AnswerFetchers, this));
+  queries_.SetHandler(QueryKind::kConfigCounts, std::bind_front(&RolloutSurvey::AnswerCounts, this));
 }
 
 void RolloutSurvey::Stop() {
   for (const QueryKind kind :
-       {QueryKind::kConfigServices, QueryKind::kConfigHasInstance, QueryKind::kConfigFetchers})
+       {QueryKind::kConfigServices, QueryKind::kConfigHasInstance, QueryKind::kConfigCounts})
     queries_.SetHandler(kind, nullptr);
 }
 
@@ -132,48 +134,70 @@ std::string RolloutSurvey::AnswerServices(std::string_view question) const {
   });
   for (const std::string& line : places.LinesFor(places.application())) {
     FetcherSum fetchers;
-    fetchers.Add(clients_.fetchers.Preview(name, places.GuardOf(line)));
+    fetchers.Add(Count(name, places.GuardOf(line), 0));
     if (fetchers.HasInstance()) lines.insert(line);
   }
   return absl::StrJoin(lines, "\n");
 }
 
 void RolloutSurvey::CheckPlan(const std::string& name, const v1::RolloutPlan& plan, bool service_was_found,
-                              Done<std::string> done) {
-  if (plan.steps().empty()) return done(std::string());
+                              Done<RolloutCensus> done) {
+  if (plan.steps().empty()) return done(RolloutCensus());
   v1::Rollout asked;
   asked.set_namespace_(name);
   *asked.mutable_plan() = plan;
   const std::string question = asked.SerializeAsString();
   auto check = [this, alive = store_.token(), asked, question, service_was_found,
-                done = std::move(done)](const MemberAnswers& on_fetchers) mutable {
+                done = std::move(done)](const MemberAnswers& counts) mutable {
     if (!alive) return done(TableFeed::Stopping());
-    FetcherSum fetchers;
-    for (const auto& [member, answer] : on_fetchers) {
-      if (internal::ConfigTotals totals; answer.ok() && totals.ParseFromString(*answer)) fetchers.Add(totals);
+    std::deque<internal::ConfigTotals> parsed;
+    std::vector<const internal::ConfigTotals*> all;
+    for (const auto& [member, answer] : counts) {
+      if (answer.ok() && parsed.emplace_back().ParseFromString(*answer)) all.push_back(&parsed.back());
     }
+    const RolloutGroups groups(all);
+    const FetcherSum& fetchers = groups.fetchers;
     const v1::RolloutGuard& guard = asked.plan().guard();
-    const std::string warning = fetchers.empty() ? "" : fetchers.Warning(guard);
+    RolloutCensus census{{}, fetchers.empty() ? "" : fetchers.Warning(guard)};
+    for (const auto& [hash, group] : groups.by_hash) census.namespaces.push_back(group.memory);
     // A service that is down has no instance, and needs its repair all the more.
     const bool is_repair = asked.plan().repair();
     if (guard.service().empty() || service_was_found || fetchers.HasInstance() || is_repair)
-      return done(warning);
+      return done(census);
     AskMembers(store_.kernel(), queries_, QueryKind::kConfigHasInstance, question,
                AnswerHasInstance(question), config_limits::kMemberTimeLimit,
-               [alive, asked, warning, done = std::move(done)](const MemberAnswers& answers) mutable {
+               [alive, asked, census, done = std::move(done)](const MemberAnswers& answers) mutable {
                  const absl::Status status =
                      alive ? CheckAnswersOnInstances(asked, answers) : TableFeed::Stopping();
-                 status.ok() ? done(warning) : done(status);
+                 status.ok() ? done(census) : done(status);
                });
   };
-  AskMembers(store_.kernel(), queries_, QueryKind::kConfigFetchers, question, AnswerFetchers(question),
+  AskMembers(store_.kernel(), queries_, QueryKind::kConfigCounts, question, AnswerCounts(question),
              config_limits::kMemberTimeLimit, std::move(check));
 }
 
-std::string RolloutSurvey::AnswerFetchers(std::string_view question) const {
+// Counts as for a rollout that has just begun, and selects nobody.
+internal::ConfigTotals RolloutSurvey::Count(const std::string& name, const v1::RolloutGuard& guard,
+                                            uint32_t bake_s) const {
+  v1::RolloutPlan plan;
+  *plan.mutable_guard() = guard;
+  plan.set_bake_s(bake_s);
+  ConfigNamespace planned;
+  planned.name = name;
+  planned.head.mutable_rollout()->set_id(INT64_MAX);
+  planned.TakePlan(plan);
+  internal::ConfigTotals totals;
+  std::vector<RolloutClient> clients = clients_.watches.ClientsOf(planned);
+  clients_.fetchers.Count(planned, clients, totals);
+  clients_.runs.Count(planned, clients, totals);
+  clients_.runs.Forget(planned.head.rollout().id());
+  return totals;
+}
+
+std::string RolloutSurvey::AnswerCounts(std::string_view question) const {
   v1::Rollout asked;
   if (!asked.ParseFromArray(question.data(), static_cast<int>(question.size()))) return "";
-  return clients_.fetchers.Preview(asked.namespace_(), asked.plan().guard()).SerializeAsString();
+  return Count(asked.namespace_(), asked.plan().guard(), asked.plan().bake_s()).SerializeAsString();
 }
 
 std::string RolloutSurvey::AnswerHasInstance(std::string_view question) const {

@@ -6,6 +6,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/services/config/rollout/desk.h"
 #include "server/services/config/service/config_store.h"
@@ -17,6 +18,11 @@ struct FoundService {
   std::string warning;
 };
 
+struct RolloutCensus {
+  std::vector<internal::ConfigRunMemory> namespaces;  // with their sizes
+  std::string warning;                                // about clients that only fetch, or ""
+};
+
 class RolloutSurvey : public ServicePart {
  public:
   RolloutSurvey(ConfigStore& store, RolloutDesk::Clients clients, MemberQueries& queries);
@@ -24,14 +30,14 @@ class RolloutSurvey : public ServicePart {
   void Stop();
   // Looks for the service whose instances are the clients of the namespace.
   void FindService(const std::string& name, absl::AnyInvocable<void(const FoundService&)> done);
-  // Checks that a client has an instance of the guard's service. The result is a warning about clients that
-  // only fetch, or "".
+  // Counts the clients, and checks that one has an instance of the guard's service.
   void CheckPlan(const std::string& name, const v1::RolloutPlan& plan, bool service_was_found,
-                 Done<std::string> done);
+                 Done<RolloutCensus> done);
 
  private:
   std::string AnswerServices(std::string_view question) const;
-  std::string AnswerFetchers(std::string_view question) const;
+  internal::ConfigTotals Count(const std::string& name, const v1::RolloutGuard& guard, uint32_t bake_s) const;
+  std::string AnswerCounts(std::string_view question) const;
   std::string AnswerHasInstance(std::string_view question) const;
 
   ConfigStore& store_;

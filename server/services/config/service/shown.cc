@@ -18,21 +18,20 @@ namespace {
 void ShowClock(const internal::ConfigRolloutRecord& record, const internal::ConfigRolloutProgress& progress,
                v1::Rollout* shown) {
   const uint32_t bake_s = shown->plan().bake_s();
+  const bool is_noted = progress.serial() > 0 && progress.step() == record.step();
+  if (is_noted && !progress.concern().empty()) shown->set_concern(progress.concern());
   if (bake_s == 0) return;
   shown->set_next_step_in_s(bake_s);
   shown->set_wait(v1::ROLLOUT_WAIT_MEMBER);
-  if (progress.serial() > 0 && progress.step() == record.step()) {
+  if (is_noted) {
     shown->set_next_step_in_s(bake_s - std::min(static_cast<uint32_t>(progress.baked_ms() / 1000), bake_s));
     shown->set_wait(progress.wait());
     shown->set_clock_restarts(progress.clock_restarts());
-    if (!progress.concern().empty()) shown->set_concern(progress.concern());
   }
   // The leader notes these changes only with its next look.
   if (shown->wait() == v1::ROLLOUT_WAIT_PAUSED) shown->clear_wait();
   if (shown->wait() == v1::ROLLOUT_WAIT_NO_CLIENT && shown->selected() > 0)
     shown->set_wait(v1::ROLLOUT_WAIT_MEMBER);
-  if (shown->wait() == v1::ROLLOUT_WAIT_NO_CLIENT && progress.had_clients() && !shown->has_concern())
-    shown->set_concern("all clients that got the release have left");
   if (record.has_paused_by()) shown->set_wait(v1::ROLLOUT_WAIT_PAUSED);
   shown->set_paused_by(record.paused_by());
 }

@@ -14,6 +14,7 @@ cairn_test(config_service_test
     dry_run_test.cc
     prometheus_answer_test.cc
     protection_test.cc
+    rollout_by_hand_test.cc
     rollout_canaries_test.cc
     rollout_clock_test.cc
     rollout_fetchers_test.cc

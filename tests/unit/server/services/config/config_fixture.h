@@ -30,10 +30,12 @@ class NoQueries final : public MemberQueries {
   void Ask(raft::NodeId member, QueryKind kind, std::string, absl::Duration, Done done) override {
     asked.push_back(member.value());
     if (kind == QueryKind::kConfigServices) return done(std::string());  // No start gets a warning about it.
+    if (answers.contains(kind)) return done(answers.at(kind));
     done(absl::UnavailableError("nobody is there"));
   }
 
-  std::map<QueryKind, Handler> handlers;  // of the member itself
+  std::map<QueryKind, Handler> handlers;     // of the member itself
+  std::map<QueryKind, std::string> answers;  // of the others
   std::vector<uint64_t> asked;
 };
 
@@ -110,6 +112,11 @@ inline cairn::v1::RolloutPlan ByLabel(const std::vector<std::string>& canaries) 
   for (const std::string& canary : canaries) {
     (*plan.add_steps()->add_selectors()->mutable_labels())["canary"] = canary;
   }
+  return plan;
+}
+
+inline cairn::v1::RolloutPlan AllowingRejections(cairn::v1::RolloutPlan plan) {
+  plan.mutable_guard()->set_max_rejected_percent(100);
   return plan;
 }
 

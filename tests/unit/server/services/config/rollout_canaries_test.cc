@@ -17,30 +17,22 @@ TEST_F(RolloutClockTest, ARolloutKeepsItsRulesThroughAnUpgrade) {
   EXPECT_THAT(Rollout().reason(), HasSubstr("1 of 8 clients were lost on release 2, and at most 10 %"));
 }
 
-TEST_F(RolloutClockTest, ABakeOfLevel13HasFixedLimitsAndTakesAnyStepFromAReleasedMember) {
+TEST_F(RolloutClockTest, ABakeOfLevel13ForgivesOneCrashAndCompletes) {
   PublishAsEarlierRelease([](internal::ConfigPublication& publication) {
     v1::RolloutPlan plan;
     ASSERT_TRUE(plan.ParseFromString(publication.plan()));
     plan.mutable_guard()->clear_names_canaries();
+    plan.mutable_guard()->set_weighs_evidence(true);
     publication.set_plan(plan.SerializeAsString());
+    publication.clear_namespaces();
   });
   JoinSeveral(8);
   Start(Baking(60));
-  internal::ConfigCommand counts;
-  counts.set_namespace_(kShop);
-  internal::ConfigTotals& totals = *counts.mutable_totals();
-  totals.set_rollout(Rollout().id());
-  totals.set_member_id(kOtherMember);
-  totals.set_selected(1);
-  totals.set_applied(1);
-  totals.set_step(UINT32_MAX);
-  kernel_.Propose(Caller::Anonymous(), storage::CommandOf(counts),
-                  [](storage::Result&& result) { EXPECT_EQ(result.error, ClientError::kOk); });
   Pass(10);
-  EXPECT_EQ(Rollout().wait(), v1::ROLLOUT_WAIT_UNSPECIFIED);
   Join("c0", "second");
-  Pass(20);
-  EXPECT_THAT(Rollout().reason(), HasSubstr("1 of 9 clients were lost on release 2, and at most 10 %"));
+  Pass(150);
+  EXPECT_EQ(Rollout().state(), v1::ROLLOUT_STATE_COMPLETED);
+  EXPECT_EQ(Rollout().lost(), 1U);
 }
 
 class RolloutCanariesTest : public RolloutClockTest {
@@ -89,12 +81,12 @@ class RolloutCanariesTest : public RolloutClockTest {
     Watch(clients_[id], identity);
     return clients_[id];
   }
-  // The run has been at another member.
-  void Resume(const std::string& id) {
+  // The run has been at another member, where it got its last answer at that revision.
+  void Resume(const std::string& id, int64_t revision = 1) {
     v1::WatchConfigRequest request;
     *request.mutable_client() = Identity(id, "yes");
     request.mutable_client()->set_run_id("first");
-    request.set_after_revision(1);
+    request.set_after_revision(revision);
     Watch(clients_[id], request);
     Report(id, clients_[id].version);
   }
@@ -404,18 +396,30 @@ TEST_P(RolloutEarlyExitTest, ClientsThatExitAreMissed) {
 TEST_P(RolloutEarlyExitTest, ClientsThatExitAreMissedIfAnotherMemberCountsFirst) {
   JoinSeveral(3);
   Pass(20);
-  Start(Baking(10));
   internal::ConfigTotals totals;
   internal::ConfigRunCounts& counts = *totals.add_namespaces();
   counts.set_group(ConfigGroupHash(kShop));
   counts.set_clients(1);
   counts.set_steady(1);
+  queries_.answers[QueryKind::kConfigCounts] = totals.SerializeAsString();
+  Start(Baking(10));
   counts.set_canaries(1);
   OtherMemberSays(totals);
   Pass(GetParam());
   for (int i = 0; i < 3; ++i) Close(absl::StrCat("c", i));
   Pass(200);
   EXPECT_THAT(Rollout().reason(), HasSubstr("3 of 4 clients have left"));
+}
+
+TEST_F(RolloutCanariesTest, ClientsThatExitAreMissedIfTheLeaderIsLostBeforeItsFirstLook) {
+  JoinSeveral(4);
+  Pass(20);
+  Start(Baking(10));
+  Restart();
+  for (int i = 0; i < 4; ++i) Resume(absl::StrCat("c", i), Rollout().id());
+  for (int i = 0; i < 4; ++i) Close(absl::StrCat("c", i));
+  Pass(200);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("4 of 4 clients have left"));
 }
 
 TEST_P(RolloutEarlyExitTest, AClientIsMissedIfItsFirstMemberHasStoppedWithoutACount) {
@@ -432,7 +436,7 @@ TEST_F(RolloutCanariesTest, JobsNeedNoProofAlthoughOneOfThemHasReconnected) {
   Start(Baking(60));
   for (int job = 0; job < 30; ++job) {
     const std::string id = absl::StrCat("job", job);
-    job == 5 ? Resume(id) : Join(id);
+    job == 5 ? Resume(id, Rollout().id()) : Join(id);
     Pass(5);
     if (IsCompleted()) break;
     Close(id);
@@ -505,25 +509,6 @@ TEST_F(RolloutCanariesTest, AUsersLimitAbortsAtOnceAndToleratesWhatIsBelowIt) {
   for (const char* id : {"c1", "c2", "c3"}) clients_.erase(id);
   Pass(140);
   EXPECT_TRUE(IsCompleted());
-}
-
-TEST_F(RolloutCanariesTest, WithoutABakeTheInstanceOfADeadClientCounts) {
-  Start(WithFourInstances(ByLabel({"yes"})));
-  clients_.erase("c0");
-  Pass(10);
-  SetHealth("c0", false);
-  Pass(20);
-  EXPECT_THAT(Rollout().reason(), HasSubstr("1 of 4 instances"));
-}
-
-TEST_F(RolloutCanariesTest, WithoutABakeAnInstanceThatKeepsFailingBrieflyAborts) {
-  Start(WithFourInstances(ByLabel({"yes"})));
-  for (const bool is_healthy : {false, true, false, true, false}) {
-    EXPECT_TRUE(Runs());
-    SetHealth("c0", is_healthy);
-    Pass(10);
-  }
-  EXPECT_THAT(Rollout().reason(), HasSubstr("do not recover: c0"));
 }
 
 TEST_F(RolloutCanariesTest, AYoungServiceThatDiesOutDoesNotComplete) {

@@ -74,32 +74,16 @@ TEST_F(RolloutClockTest, WithoutAClientTheClockStandsAndNothingIsWritten) {
   EXPECT_EQ(Rollout().step(), 1U);
 }
 
-TEST_F(RolloutClockTest, AStepIsSkippedIfOnlyItsPercentageSelectsNobody) {
-  Join("one", "first", "no");
+TEST_F(RolloutClockTest, AStepOfAnEarlierReleaseWhoseHashSelectsNobodyEndsAtItsDeadline) {
+  JoinSeveral(3);
   v1::RolloutPlan plan;
   plan.set_bake_s(60);
   plan.add_steps()->add_selectors()->set_percent(0.01);
   Start(plan);
-  Pass(10);
-  EXPECT_THAT(Rollout().skipped_steps(), ElementsAre(0));
-  ASSERT_TRUE(Abort().ok());
-  *plan.add_steps() = Baking(5).steps(0);
-  Start(plan);
-  Pass(30);
-  EXPECT_EQ(Rollout().step(), 1U) << "its canaries are missing";
-}
-
-TEST_F(RolloutClockTest, AStepWhoseClientsHaveClosedIsNotSkipped) {
-  Join("canary");
-  Join("other", "first", "no");
-  v1::RolloutPlan plan = Baking(60);
-  plan.mutable_steps(0)->add_selectors()->set_percent(0.01);
-  Start(plan);
-  SayClosing("canary");
-  clients_.erase("canary");
-  Pass(30);
-  EXPECT_EQ(Rollout().step(), 0U);
-  EXPECT_EQ(Rollout().wait(), v1::ROLLOUT_WAIT_NO_CLIENT);
+  Pass(700);
+  EXPECT_EQ(Rollout().selected(), 0U);
+  Pass(100);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("step 1 did not end within 13m"));
 }
 
 TEST_F(RolloutClockTest, APauseStopsTheClockButNotTheGuard) {
@@ -160,6 +144,7 @@ TEST_F(RolloutClockTest, ANewLeaderGoesOnWithTheTimeUnlessTheMemberWithTheClient
   internal::ConfigTotals totals;
   totals.set_selected(1);
   totals.set_applied(1);
+  totals.set_had_clients(true);
   totals.set_started_ms(1);
   OtherMemberSays(totals);
   Pass(32);
@@ -170,7 +155,8 @@ TEST_F(RolloutClockTest, ANewLeaderGoesOnWithTheTimeUnlessTheMemberWithTheClient
   Pass(3);
   EXPECT_EQ(Rollout().wait(), v1::ROLLOUT_WAIT_MEMBER);
   Pass(5);
-  EXPECT_EQ(Rollout().next_step_in_s(), 60U);
+  EXPECT_EQ(Rollout().clock_restarts(), 1U);
+  EXPECT_GT(Rollout().next_step_in_s(), 55U);
 }
 
 TEST_F(RolloutClockTest, AMembersRestartBeginsTheStepAgainAndKeepsTheLosses) {
@@ -195,6 +181,7 @@ TEST_F(RolloutClockTest, OldTotalsOfAMemberThatHangsEndNoStep) {
   internal::ConfigTotals totals;
   totals.set_selected(1);
   totals.set_applied(1);
+  totals.set_had_clients(true);
   OtherMemberSays(totals);
   Pass(60);
   EXPECT_EQ(Rollout().step(), 0U);
@@ -213,6 +200,12 @@ TEST_F(RolloutClockTest, TheClockStandsWhileManyClientsOweTheirReports) {
 }
 
 // --- Lost clients ---
+
+v1::RolloutPlan AllowingLosses() {
+  v1::RolloutPlan plan = ByLabel({"yes"});
+  plan.mutable_guard()->set_max_lost_percent(100);
+  return plan;
+}
 
 TEST_F(RolloutClockTest, DeparturesOutlastARestartAndHoldUpAPromotionByHand) {
   JoinSeveral(3);
@@ -234,9 +227,9 @@ TEST_F(RolloutClockTest, DeparturesOutlastARestartAndHoldUpAPromotionByHand) {
   EXPECT_THAT(Rollout().reason(), HasSubstr("2 of 3 clients were lost"));
 }
 
-TEST_F(RolloutClockTest, LostClientsAreAlwaysCountedButOnlyALimitAborts) {
+TEST_F(RolloutClockTest, LostClientsAreCountedBelowTheLimitToo) {
   JoinSeveral(3);
-  Start(ByLabel({"yes"}));
+  Start(AllowingLosses());
   clients_.erase("c1");
   clients_.erase("c2");
   Pass(14);
@@ -325,7 +318,7 @@ TEST_F(RolloutClockTest, AMemberAnswersForTheRunsThatAnotherOneMisses) {
 
 TEST_F(RolloutClockTest, MoreLossesThanAMemberCanNameAtOnceAreAllCountedOnce) {
   JoinSeveral(2'100);
-  Start(ByLabel({"yes"}));
+  Start(AllowingLosses());
   clients_.clear();
   Pass(70);
   EXPECT_EQ(Rollout().lost(), 2'100U);

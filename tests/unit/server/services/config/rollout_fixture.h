@@ -25,6 +25,7 @@ inline void AsLevel12(internal::ConfigPublication& publication) {
   plan.mutable_guard()->clear_lost_limit_is_implied();
   plan.mutable_guard()->clear_unhealthy_limit_is_implied();
   publication.set_plan(plan.SerializeAsString());
+  publication.clear_namespaces();
 }
 
 class RolloutClockTest : public ConfigServiceTest {

@@ -90,7 +90,6 @@ TEST_F(RolloutMetricsTest, AWrongPlanIsRefusedWithoutAQuery) {
   EXPECT_THAT(Try(changed([](auto& metric) { metric.clear_max(); })), HasSubstr("needs a limit"));
   EXPECT_THAT(Try(changed([](auto& metric) { metric.set_min(std::numeric_limits<double>::quiet_NaN()); })),
               HasSubstr("finite"));
-  EXPECT_THAT(Try(Measured(0)), HasSubstr("needs a bake"));
   v1::RolloutPlan plan = Measured();
   *plan.mutable_guard()->add_metrics() = plan.guard().metrics(0);
   EXPECT_THAT(Try(plan), HasSubstr("named twice"));

@@ -13,7 +13,7 @@ class RolloutRejectionsTest : public RolloutClockTest {
   // Two programs of one host have its name as their id.
   RolloutRejectionsTest() {
     for (const char* run_id : {"db", "log"}) Launch(run_id);
-    StartRollout(Set({{"a", "2"}}), ByLabel({"yes", "no"}));
+    StartRollout(Set({{"a", "2"}}), AllowingRejections(ByLabel({"yes", "no"})));
   }
 
   void Launch(const std::string& run_id) {

@@ -180,7 +180,7 @@ TEST_F(ConfigServiceTest, ARejectionIsTakenBackWhereverTheClientIsByThen) {
   MustPublish(Set({{"a", "1"}}));
   Client client;
   Watch(client, Identity("one", "early"));
-  const int64_t id = StartRollout(Set({{"a", "2"}}), ByLabel({"early"})).rollout().id();
+  const int64_t id = StartRollout(Set({{"a", "2"}}), AllowingRejections(ByLabel({"early"}))).rollout().id();
   queries_.asked.clear();  // The start asks all members for their fetchers.
   EXPECT_TRUE(Report("one", client.version, /*rejected=*/true));
   client.watch.reset();
@@ -304,9 +304,14 @@ TEST_F(ConfigServiceTest, TotalsGoThroughTheLogAtMostOnceASecondAndOnlyWhenTheyC
   const int before = kernel_.proposals();
   for (int i = 0; i < 50; ++i) EXPECT_TRUE(Report("c" + std::to_string(i), clients[i]->version));
   EXPECT_EQ(kernel_.proposals(), before);
-  Pass(absl::Seconds(10));
-  EXPECT_EQ(kernel_.proposals(), before + 1);
+  Pass(absl::Seconds(1));
+  EXPECT_LE(kernel_.proposals(), before + 2) << "the member's totals, and the leader's progress";
   EXPECT_EQ(Rollout().applied(), 50u);
+  Pass(absl::Seconds(70));  // The counts change when the clients have been healthy for a minute.
+  const int at_rest = kernel_.proposals();
+  EXPECT_LT(at_rest, before + 15);
+  Pass(absl::Seconds(600));
+  EXPECT_EQ(kernel_.proposals(), at_rest);
 }
 
 // Its clients have gone on to others: they would be counted twice.

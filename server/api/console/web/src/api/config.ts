@@ -122,7 +122,6 @@ export interface Guard {
   service?: string;
   maxUnhealthy?: number;
   maxUnhealthyPercent?: number;
-  namesCanaries?: boolean;
   lostLimitIsImplied?: boolean;
   unhealthyLimitIsImplied?: boolean;
   metrics?: Metric[];
@@ -173,7 +172,6 @@ export interface Rollout {
   wait: string;
   nextStepInS: number;
   pausedBy: string;
-  skippedSteps: number[];
   clockRestarts: number;
   concern?: string;
   concernedChild?: string;

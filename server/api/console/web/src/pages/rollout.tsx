@@ -94,19 +94,17 @@ function guardRules({ plan: { guard, repair }, deadlineInS }: Rollout): string[]
   if (!guard) return deadline;
   const { maxRejected, maxRejectedPercent, minAppliedPercent, withinS } = guard;
   const { maxLost, maxLostPercent, service, maxUnhealthy, maxUnhealthyPercent } = guard;
-  const judgesCrashes = guard.namesCanaries && guard.lostLimitIsImplied;
-  const ifRepeated = guard.lostLimitIsImplied ? ", if they keep crashing" : "";
   const ifLasting = guard.unhealthyLimitIsImplied ? ", if they do not recover" : "";
   return [
     maxRejected === undefined ? "" : `More than ${plural(maxRejected, "rejection")}`,
     maxRejectedPercent === undefined ? "" : `Rejections by more than ${maxRejectedPercent} % of the selected clients`,
     minAppliedPercent ? `Fewer than ${minAppliedPercent} % applied after ${duration(withinS)} of a step` : "",
     maxLost === undefined ? "" : `More than ${plural(maxLost, "lost client")}`,
-    judgesCrashes ? "Canaries that crash when they apply the release, keep crashing, or stay away" : "",
-    maxLostPercent === undefined || judgesCrashes
+    guard.lostLimitIsImplied ? "Canaries that crash when they apply the release, keep crashing, or stay away" : "",
+    maxLostPercent === undefined || guard.lostLimitIsImplied
       ? ""
-      : `The loss of more than ${maxLostPercent} % of the clients${ifRepeated}`,
-    guard.namesCanaries && !service ? "More than 10 % unhealthy canaries, if they do not recover" : "",
+      : `The loss of more than ${maxLostPercent} % of the clients`,
+    service ? "" : "More than 10 % unhealthy canaries, if they do not recover",
     maxUnhealthy === undefined ? "" : `More than ${plural(maxUnhealthy, "unhealthy instance")} of ${service}`,
     maxUnhealthyPercent === undefined
       ? ""
@@ -238,8 +236,7 @@ function presentStepText(rollout: Rollout): string {
 }
 
 function Steps(rollout: Rollout) {
-  const { plan, step, state, skippedSteps } = rollout;
-  const pastText = (at: number) => (skippedSteps.includes(at) ? "skipped, because it selected no client" : "done");
+  const { plan, step, state } = rollout;
   const done = state === "ROLLOUT_STATE_COMPLETED" ? step + 1 : step;
   const labels = [...plan.steps.map((each, at) => `${at + 1}. ${formatStep(each)}`), "Everybody"];
   return (
@@ -251,7 +248,7 @@ function Steps(rollout: Rollout) {
           aria-current={at === done && "step"}
         >
           <b>{label}</b>
-          {at < done ? pastText(at) : at === done && presentStepText(rollout)}
+          {at < done ? "done" : at === done && presentStepText(rollout)}
         </li>
       ))}
     </ol>
