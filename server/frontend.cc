@@ -54,15 +54,15 @@ ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, const Registry
                               Logger& log) {
   ConfigOptions config;
   config.find_instance = std::bind_front(&GuardInstances::Find, std::make_shared<GuardInstances>(registry));
-  config.visit_instances = [&registry](const v1::RolloutGuard& guard, const InstanceVisitor& visit) {
-    registry.Visit({std::string(NamespaceOrDefault(guard.service_namespace())), guard.service()},
+  config.visit_instances = [&registry](const WatchedService& name, const InstanceVisitor& visit) {
+    registry.Visit({std::string(NamespaceOrDefault(name.name_space)), name.service},
                    [&visit](const v1::Instance& instance) {
                      visit(instance.id(), instance.address(), HealthOf(instance));
                      return true;
                    });
   };
-  config.has_overdue_instances = [health](const v1::RolloutGuard& guard) {
-    return health->HasOverdue({std::string(NamespaceOrDefault(guard.service_namespace())), guard.service()});
+  config.has_overdue_instances = [health](const WatchedService& name) {
+    return health->HasOverdue({std::string(NamespaceOrDefault(name.name_space)), name.service});
   };
   if (prometheus.has_value()) config.ask_metric = std::bind_front(&PrometheusClient::Ask, &*prometheus);
   config.secret_keys = &secret_keys;

@@ -1,8 +1,10 @@
 #include "server/guard_instances.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "common/instance/conventions.h"
 #include "common/names/names.h"
 #include "server/services/registry/catalog.h"
@@ -23,30 +25,33 @@ std::optional<InstanceHealth> HealthOfNewest(const std::vector<InstanceHealth>& 
 
 }  // namespace
 
-std::optional<InstanceHealth> GuardInstances::Find(const v1::RolloutGuard& guard,
-                                                   std::string_view client_id) {
-  const RegistryScope service{std::string(NamespaceOrDefault(guard.service_namespace())), guard.service()};
-  if (const CatalogInstancePtr instance =
-          registry_.FindInstance(service.name_space, service.service, client_id))
+std::optional<InstanceHealth> GuardInstances::Find(const WatchedService& name, std::string_view id) {
+  const RegistryScope service{std::string(NamespaceOrDefault(name.name_space)), name.service};
+  if (const CatalogInstancePtr instance = registry_.FindInstance(service.name_space, service.service, id))
     return HealthOf(instance->shown);
-  if (service.name_space != kDefaultNamespace || service.service.empty()) return std::nullopt;
-  const ConsulIds& ids = ConsulIdsOf(service);
-  const auto found = ids.by_id.find(std::string(client_id));
-  return found == ids.by_id.end() ? std::nullopt : found->second;
+  const Aliases& aliases = AliasesOf(service);
+  const auto found = aliases.by_id.find(std::string(id));
+  return found == aliases.by_id.end() ? std::nullopt : found->second;
 }
 
-const GuardInstances::ConsulIds& GuardInstances::ConsulIdsOf(const RegistryScope& service) {
+const GuardInstances::Aliases& GuardInstances::AliasesOf(const RegistryScope& service) {
   const std::pair version(registry_.ChangedAt(service), registry_.rebuilds());
-  const auto known = services_.find(service.service);
+  const auto known = services_.find({service.name_space, service.service});
   if (known != services_.end() && known->second.version == version && registry_.ready()) return known->second;
-  if (services_.size() >= kMostServicesWithIds) services_.clear();
   absl::flat_hash_map<std::string, std::vector<InstanceHealth>> holders;
   registry_.Visit(service, [&holders](const v1::Instance& instance) {
-    if (meaning::IsConsulService(instance))
-      holders[std::string(storage::ConsulServiceIdOf(instance.id()))].push_back(HealthOf(instance));
+    std::set<std::string> aliases = {instance.address() + ":"};
+    for (const v1::Port& port : instance.ports())
+      aliases.insert(absl::StrCat(instance.address(), ":", port.number()));
+    if (meaning::IsConsulService(instance)) aliases.emplace(storage::ConsulServiceIdOf(instance.id()));
+    for (const std::string& alias : aliases) holders[alias].push_back(HealthOf(instance));
     return true;
   });
-  ConsulIds& ids = services_[service.service] = {};
+  // The search asks for many services that do not exist, and they must not evict the others.
+  static const Aliases kNone;
+  if (holders.empty()) return kNone;
+  if (services_.size() >= kMostServicesWithIds) services_.clear();
+  Aliases& ids = services_[{service.name_space, service.service}] = {};
   // The catalog of a starting member is incomplete, so that result must not be kept.
   if (registry_.ready()) ids.version = version;
   for (const auto& [id, healths] : holders) ids.by_id.emplace(id, HealthOfNewest(healths));

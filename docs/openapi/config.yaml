@@ -1169,6 +1169,13 @@ components:
         remove: {type: array, items: {type: string}, description: "Keys; those that are not there are passed over."}
         parents: {description: "Set: the parents from now on.", allOf: [{$ref: '#/components/schemas/ConfigParents'}]}
         schema: {type: string, description: "Set: the JSON Schema from now on, empty = none. Up to 256 KiB. It sees an object of the release's own items: by key the parsed document (JSON, YAML, TOML), an object of strings (PROPERTIES) or a string (TEXT). What parents give is not in it: neither can `required` ask for that, nor is a parent's release held to the schemas of its children. Drafts 4 to 2020-12 of JSON Schema, `$ref` within the schema, patterns as RE2 has them. A key such as `db.port` is nested where the schema describes `db`. A schema that was stored below feature level 3 sees whole keys only and ends at draft 7."}
+        guard: {description: "Set: the namespace's guard from now on. An edit of only this field makes no release.", allOf: [{$ref: '#/components/schemas/ConfigGuard'}]}
+    ConfigGuard:
+      type: object
+      description: "The plan that each rollout of a namespace follows. Without `plan`, it has none."
+      properties:
+        plan: {$ref: '#/components/schemas/RolloutPlan'}
+        folder: {type: string, description: "The folder of `cairn apply` that has declared it."}
     ConfigRelease:
       type: object
       properties:
@@ -1296,6 +1303,7 @@ components:
         items: {type: array, items: {$ref: '#/components/schemas/ConfigItem'}, description: "With GetDraftRequest.items, ordered by key."}
         demands: {$ref: '#/components/schemas/ConfigDemands'}
         reviewObstacle: {type: string, description: "Why the caller cannot be the second person."}
+        guard: {$ref: '#/components/schemas/ConfigGuard'}
     DiscardDraftRequest:
       type: object
       properties:
@@ -1463,6 +1471,7 @@ components:
         publishedMs: {type: string, format: int64, description: "With an order: when the newest release was published."}
         aborted: {type: boolean, description: "With an order: the rollout of the newest release was aborted."}
         rolloutRejections: {type: integer, minimum: 0, description: "With an order: how many clients have rejected the release of the running rollout."}
+        guarded: {type: boolean, description: "It has a stored guard."}
     ConfigCounts:
       type: object
       properties:
@@ -1480,6 +1489,7 @@ components:
         knowsSecrets: {type: boolean, description: "Always true. See knowsCanaries."}
         knowsBaking: {type: boolean, description: "Always true. See knowsCanaries."}
         knowsCanaries: {type: boolean, description: "Always true. A cluster below feature level 14 leaves it out, and may ignore fields of this API, such as the mark of a secret."}
+        knowsGuards: {type: boolean, description: "True from feature level 15 on. Older members ignore the guard of an edit."}
         counts: {$ref: '#/components/schemas/ConfigCounts'}
     ConfigRetention:
       type: object
@@ -1506,6 +1516,7 @@ components:
         rollout: {description: "The one under way, if any.", allOf: [{$ref: '#/components/schemas/Rollout'}]}
         children: {type: array, items: {type: string}, description: "Namespaces that have this one for a parent."}
         demands: {$ref: '#/components/schemas/ConfigDemands'}
+        guard: {$ref: '#/components/schemas/ConfigGuard'}
     SetRetentionRequest:
       type: object
       properties:
@@ -1686,6 +1697,7 @@ components:
         more: {type: boolean, description: "There are more changes than fit a response (4 MiB)."}
         inherited: {type: array, items: {$ref: '#/components/schemas/ConfigItemChange'}, description: "For a draft: how the values from parents change."}
         overridden: {type: array, items: {$ref: '#/components/schemas/ConfigItem'}, description: "For a draft: the items of new parents that nearer ones override."}
+        guardChanged: {type: boolean, description: "For a draft: it changes the namespace's guard."}
     DiffReleasesResponse:
       type: object
       properties:
@@ -1733,7 +1745,7 @@ components:
     RolloutGuard:
       type: object
       properties:
-        maxRejected: {type: integer, minimum: 0, description: "More rejections than this abort the rollout; not set = no such limit."}
+        maxRejected: {type: integer, minimum: 0, description: "More rejections than this abort the rollout. Without either limit, it is 0."}
         maxRejectedPercent: {type: number, format: double, description: "More than this share of the selected clients, 0 to 100; not set = no such limit."}
         minAppliedPercent: {type: number, format: double, description: "This share of the selected clients must have applied it when `within_s` have passed since a step began, else it is aborted. Looked at once in each step. 0 = no such rule."}
         withinS: {type: integer, minimum: 0, description: "1 to 86400."}
@@ -1743,15 +1755,16 @@ components:
         serviceNamespace: {type: string, description: "Empty = default."}
         maxUnhealthy: {type: integer, minimum: 0, description: "More unhealthy instances than this abort the rollout."}
         maxUnhealthyPercent: {type: number, format: double, description: "The same as a share of the instances that have been healthy on the target, 0 to 100."}
-        weighsEvidence: {type: boolean, description: "Set by the member: a step ends only when its clients have been healthy for a while."}
+        weighsEvidence: {type: boolean, description: "Only earlier releases set it."}
         lostLimitIsImplied: {type: boolean, description: "Set by the member: the limit on lost clients aborts only for lasting harm."}
         unhealthyLimitIsImplied: {type: boolean, description: "The same for unhealthy instances."}
         namesCanaries: {type: boolean, description: "Set by the member: the leader names the clients of a percentage by count."}
-        metrics: {type: array, items: {$ref: '#/components/schemas/RolloutMetric'}, description: "Up to five. They need `bakeS`, and the setting --prometheus-url on each member."}
+        findsServices: {type: boolean, description: "Set by the member: the guard looks for the instance of each client."}
+        metrics: {type: array, items: {$ref: '#/components/schemas/RolloutMetric'}, description: "Up to five. They need the setting --prometheus-url on each member."}
     RolloutPlan:
       type: object
       properties:
-        steps: {type: array, items: {$ref: '#/components/schemas/RolloutStep'}, description: "A step also selects whom those before it select. 1 to 32."}
+        steps: {type: array, items: {$ref: '#/components/schemas/RolloutStep'}, description: "A step also selects whom those before it select. Up to 32. The namespace's guard gives what a plan leaves out."}
         guard: {$ref: '#/components/schemas/RolloutGuard'}
         bakeS: {type: integer, minimum: 0, description: "Not 0: each step ends by itself after this time, up to 7 days. docs/guides/rollouts.md lists the steps and limits that it implies."}
         deadlineS: {type: integer, minimum: 0, description: "A step that has not ended after this time aborts the rollout. Not set = three bakes and ten minutes."}
@@ -1794,6 +1807,13 @@ components:
         deadlineInS: {type: integer, minimum: 0, description: "The time until the step's deadline, if it has one at present."}
         metrics: {type: array, items: {$ref: '#/components/schemas/RolloutMetricState'}, description: "One for each metric of the guard, once the leader has asked."}
         awaitsRestart: {type: boolean, description: "The step waits without a deadline, because all canaries of a namespace need a restart."}
+        services: {type: array, items: {$ref: '#/components/schemas/RolloutService'}, description: "While it runs: up to 20 services with instances of its clients."}
+    RolloutService:
+      type: object
+      properties:
+        namespace: {type: string, description: "That its clients follow: the rollout's own, or a child."}
+        serviceNamespace: {type: string, description: "Empty = default."}
+        service: {type: string}
     RolloutCanary:
       type: object
       properties:

@@ -64,6 +64,22 @@ def test_a_draft_waits_for_the_other_person_who_rolls_it_out_with_the_bake(guard
     console.expect("written by ann, released by bob", f"Protected by {name}")
 
 
+def test_a_reviewer_sees_the_new_guard_and_rolls_out_by_it(guarded, logged_in):
+    name = "guarded/prod/shop"
+    guarded.root.Config.Publish(namespace=name, edit=edit_of(pool=5) | {"guard": {"plan": {"bake_s": 3600}}})
+    guarded.root.Config.Protect(protection={"scope": name, "review": True})
+    plan = {"bake_s": 90, "guard": {"max_lost": 0}}
+    guarded.ann.EditDraft(namespace=name, draft="next", edit=edit_of(pool=20) | {"guard": {"plan": plan}})
+    console = logged_in("bob")
+    console.open("draft", namespace=name, draft="next")
+    console.expect("The draft can be published", "Guard: bake 60m", "New guard: bake 90s; max-lost 0")
+    assert console.texts(".well button") == ["Roll out in steps"]
+    assert "--bake" not in console.act("Roll out in steps")
+    assert guarded.root.Config.GetRollout(namespace=name).rollout.plan.bake_s == 90
+    console.open("config", namespace=name)
+    console.expect("Guard: bake 90s; max-lost 0")
+
+
 def test_root_overrides_a_protection_and_the_reason_stays_text(guarded, logged_in):
     name = "urgent/prod/shop"
     with_a_draft(guarded, name, edit_of(pool=20))

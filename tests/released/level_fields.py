@@ -43,7 +43,10 @@ CARRIED_AS_BYTES = {
     "cairn.internal.InstanceRegistration.spec": "cairn.v1.Instance",
 }
 # Published files cannot import the option `since`. A service refuses or drops each of these fields below its level.
-GATED_BY_A_SERVICE: dict[str, int] = {}
+GATED_BY_A_SERVICE: dict[str, int] = {
+    "cairn.v1.ConfigEdit.guard": 15,
+    "cairn.v1.RolloutGuard.finds_services": 15,
+}
 # Only commands of the given level write these new records.
 WRITTEN_SINCE: dict[str, int] = {}
 RECIPE = 'See docs/internals/hacking.md, "Changing what a log command does".'

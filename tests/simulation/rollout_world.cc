@@ -27,11 +27,11 @@ struct RolloutWorld::Served {
   server::ConfigOptions Options() {
     server::ConfigOptions options;
     options.wall_clock_ms = [this] { return 1 + absl::ToInt64Milliseconds(world.scheduler_.now()); };
-    options.find_instance = [this](const v1::RolloutGuard&, std::string_view id) {
+    options.find_instance = [this](const server::WatchedService&, std::string_view id) {
       const auto found = world.instances_.find(std::string(id));
       return found == world.instances_.end() ? std::nullopt : std::optional(found->second.health);
     };
-    options.visit_instances = [this](const v1::RolloutGuard&, const server::InstanceVisitor& visit) {
+    options.visit_instances = [this](const server::WatchedService&, const server::InstanceVisitor& visit) {
       for (const auto& [id, instance] : world.instances_) visit(id, id, instance.health);
     };
     options.ask_metric = [this](const server::MetricQuestion& question, auto done) {

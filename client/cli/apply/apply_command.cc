@@ -229,7 +229,9 @@ class ApplyRun {
     absl::SleepFor(absl::Seconds(3));  // That run looks at the rollout once a second.
     const absl::StatusOr<ClusterState> cluster = ReadWithProgress(session_, folder_, /*for_writing=*/false);
     if (!cluster.ok()) return cluster.status();
-    const Plan again = MakePlan(folder_, *cluster, {.only = only_});
+    Plan again = MakePlan(folder_, *cluster, {.only = only_});
+    // A protection may have kept the guard.
+    std::erase_if(again.steps, [](const Step& step) { return step.action == Step::Action::kGuard; });
     if (again.steps.empty()) return absl::OkStatus();
     return absl::AbortedError(absl::StrCat("somebody else has changed ", Printable(again.steps.front().name),
                                            " while this run was waiting"));

@@ -140,6 +140,7 @@ absl::StatusOr<Listing> ListScope(ConfigClient& config, const std::vector<std::s
       const absl::StatusOr<v1::ListConfigsResponse> page = config.List(request);
       if (!page.ok()) return page.status();
       if (absl::Status old = RefuseOldCluster(*page); !old.ok()) return old;
+      listing.knows_guards = page->knows_guards();
       for (const v1::ConfigSummary& summary : page->configs()) {
         if (scope.empty() || IsInScope({prefix}, summary.namespace_()))
           listing.configs[summary.namespace_()] = summary;
@@ -160,6 +161,18 @@ absl::StatusOr<Release> FetchRelease(ConfigClient& config, const std::string& na
   if (stored.ok()) return ReleaseOf(*stored);
   if (absl::IsNotFound(stored.status())) return Release();
   return stored.status();
+}
+
+absl::StatusOr<v1::ConfigGuard> FetchGuard(ConfigClient& config, const Listing& listing,
+                                           const std::string& name) {
+  const auto listed = listing.configs.find(name);
+  if (listed == listing.configs.end() || !listed->second.guarded()) return v1::ConfigGuard();
+  v1::DescribeConfigRequest request;
+  request.set_namespace_(name);
+  const absl::StatusOr<v1::DescribeConfigResponse> answer = config.Describe(request);
+  if (answer.ok()) return answer->guard();
+  if (absl::IsNotFound(answer.status())) return v1::ConfigGuard();
+  return answer.status();
 }
 
 bool MadeWayForSecret(ConfigClient& config, const v1::Rollout& rollout) {
@@ -230,6 +243,9 @@ absl::StatusOr<ClusterState> ReadCluster(Client& client, const Folder& folder, b
   state.in_scope = *std::move(listing);
   state.namespaces.resize(folder.configs.size());
   absl::Status status = counter.InParallel(folder.configs.size(), [&](size_t at) {
+    absl::StatusOr<v1::ConfigGuard> guard = FetchGuard(config, state.in_scope, folder.configs[at].name);
+    if (!guard.ok()) return guard.status();
+    state.namespaces[at].guard = *std::move(guard);
     const auto listed = state.in_scope.configs.find(folder.configs[at].name);
     return NamespaceReader(client, folder.name, folder.configs[at], &state.namespaces[at])
         .Read(listed != state.in_scope.configs.end() && listed->second.rolling_out(), for_writing);

@@ -16,6 +16,7 @@ namespace cairn::client::apply {
 
 struct Listing {
   std::map<std::string, v1::ConfigSummary> configs;  // by name
+  bool knows_guards = false;                         // as in ListConfigsResponse
 };
 
 struct ClusterState {
@@ -35,6 +36,9 @@ absl::StatusOr<ClusterState> ReadCluster(Client& client, const Folder& folder, b
 absl::StatusOr<Listing> ListScope(ConfigClient& config, const std::vector<std::string>& scope);
 // Number 0 is the current release. Returns an empty release if there is no such release.
 absl::StatusOr<Release> FetchRelease(ConfigClient& config, const std::string& name, uint64_t number);
+// Asks only if the listing says that there is one.
+absl::StatusOr<v1::ConfigGuard> FetchGuard(ConfigClient& config, const Listing& listing,
+                                           const std::string& name);
 // True if the rollout was aborted by a release that changed only secrets. That says nothing against its
 // target.
 bool MadeWayForSecret(ConfigClient& config, const v1::Rollout& rollout);

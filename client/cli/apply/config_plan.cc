@@ -11,6 +11,7 @@
 #include "client/cli/config/config_text.h"
 #include "client/terminal/text.h"
 #include "common/formats/spring_profiles.h"
+#include "google/protobuf/util/message_differencer.h"
 
 namespace cairn::client::apply {
 namespace {
@@ -22,6 +23,9 @@ bool HasSameMetrics(const v1::RolloutPlan& declared, const v1::RolloutPlan& runn
   };
   return std::ranges::equal(declared.guard().metrics(), running.guard().metrics(), is_same);
 }
+
+// A plan with neither steps nor a bake gets the default bake.
+bool IsByHand(const v1::RolloutPlan& plan) { return plan.bake_s() == 0 && !plan.steps().empty(); }
 
 std::string ReleaseText(const v1::ConfigRelease& release) {
   return absl::StrCat("release ", release.number(), " by ",
@@ -145,6 +149,7 @@ class ConfigPlanner {
   // A newer commit ends the folder's own rollout. Otherwise a revert would let a bad release complete.
   void PlanAbort(Step step, const Release& target, bool is_revert) {
     step.action = Step::Action::kAbort;
+    step.guard.reset();
     step.is_revert = is_revert;
     const v1::Rollout& rollout = step.state->rollout;
     // Whoever has paused it does not want its changes to go on in another release.
@@ -159,6 +164,20 @@ class ConfigPlanner {
     plan_.steps.push_back(std::move(step));
   }
 
+  // A guard that was set by hand or by another folder stays, unless the entry declares a rollout.
+  std::optional<v1::ConfigGuard> NewGuard(const Step& step) const {
+    const std::optional<v1::RolloutPlan>& declared = step.declared->rollout;
+    const v1::ConfigGuard& stored = step.state->guard;
+    if (!cluster_.in_scope.knows_guards) return std::nullopt;
+    v1::ConfigGuard guard;
+    if (!declared.has_value()) return stored.folder() == folder_.name ? std::optional(guard) : std::nullopt;
+    if (stored.has_plan() && google::protobuf::util::MessageDifferencer::Equals(stored.plan(), *declared))
+      return std::nullopt;
+    *guard.mutable_plan() = *declared;
+    guard.set_folder(folder_.name);
+    return guard;
+  }
+
   void PlanPresent(Step step) {
     const DeclaredConfig& declared = *step.declared;
     const NamespaceState& state = *step.state;
@@ -166,7 +185,17 @@ class ConfigPlanner {
         state.current.details.number() != 0 && IsSame(state.current.content, declared.content);
     const bool target_agrees = state.target.has_value() && IsSame(state.target->content, declared.content);
     const bool aborts = state.target.has_value() && !target_agrees;
-    step.goes_back = agrees || FindEarlierRelease(declared, state) != 0;
+    const bool goes_back = agrees || FindEarlierRelease(declared, state) != 0;
+    step.guard = NewGuard(step);
+    if (state.guard.has_plan() && !step.guard.has_value()) step.guarded = &state.guard.plan();
+    if (declared.rollout.has_value()) step.guarded = &*declared.rollout;
+    // A publication carries its guard. A revert does not, because a protection may refuse the guard.
+    const bool stores_only_guard = step.guard.has_value() && (goes_back || target_agrees);
+    if (stores_only_guard) {
+      plan_.steps.emplace_back(step).action = Step::Action::kGuard;
+      step.guard.reset();
+    }
+    step.goes_back = goes_back;
     NoteUnguardedParents(declared);
     if (aborts) PlanAbort(step, *state.target, /*is_revert=*/agrees);
     step.diff = Difference(state.current.content, declared.content);
@@ -192,7 +221,7 @@ class ConfigPlanner {
     } else if (step.outcome != Step::Outcome::kRefused) {
       // Members would refuse a release that equals a forced one.
       if (!options_.records || state.target.has_value() || state.current.details.forced() || IsKnown(step)) {
-        if (!aborts) ++plan_.unchanged;
+        if (!aborts && !stores_only_guard) ++plan_.unchanged;
         return;
       }
       step.action = Step::Action::kRecord;
@@ -208,7 +237,8 @@ class ConfigPlanner {
     CheckLosses(step);
     if (!options_.overwrite && !IsKnown(*step)) RefuseChangeByHand(step);
     if (!options_.retry && !(options_.no_rollout && step->goes_back)) RefuseIfAborted(step);
-    if (!declared.rollout.has_value() || options_.no_rollout) return;
+    const v1::RolloutPlan* rollout = step->guarded;
+    if (rollout == nullptr || options_.no_rollout) return;
     const bool is_first =
         state.current.content.empty() &&
         std::ranges::none_of(state.history, [this](const auto& release) { return IsOwn(release); });
@@ -219,13 +249,18 @@ class ConfigPlanner {
           step->name,
           " is new, but Spring applications may read it already, so it rolls out. If none does, add --only ",
           step->name, " --no-rollout"));
-    step->repairs = step->goes_back && declared.reverts_repair && declared.rollout->bake_s() > 0;
+    step->repairs = step->goes_back && declared.reverts_repair && !IsByHand(*rollout);
     if (step->goes_back)
       plan_.notes.push_back(
           absl::StrCat(step->name, " goes back to earlier content, in steps",
                        step->repairs ? " if most of its clients have been healthy for a minute" : "", ". ",
                        AdviceInOutage(*step)));
-    step->rollout = &*declared.rollout;
+    if (!declared.rollout.has_value())
+      plan_.notes.push_back(absl::StrCat(
+          step->name,
+          " rolls out, because it has a guard that the folder does not declare: see cairn config guard ",
+          step->name));
+    step->rollout = rollout;
   }
 
   // Spring merges several namespaces of a tenant, so an application can run before one of them exists.
@@ -251,7 +286,8 @@ class ConfigPlanner {
     std::set<std::string> ancestors;
     AddAncestors(child, &ancestors, /*with_pinned=*/false);
     for (const std::string& name : ancestors) {
-      if (!folder_.configs[index_.at(name)].rollout.has_value() && unguarded_.insert(name).second)
+      if (!folder_.configs[index_.at(name)].rollout.has_value() &&
+          !cluster_.namespaces[index_.at(name)].guard.has_plan() && unguarded_.insert(name).second)
         plan_.notes.push_back(absl::StrCat(name, " has no rollout, so its changes reach all clients of ",
                                            child.name, " at once"));
     }

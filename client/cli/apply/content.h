@@ -25,6 +25,7 @@ struct Release {
   v1::ConfigRelease details;  // without the schema; its number is 0 if the namespace has no release
   Content content;
   std::set<std::string> secrets;  // their keys
+  v1::ConfigGuard guard = {};     // of the namespace; only an export reads it
 };
 
 Release ReleaseOf(const v1::GetReleaseResponse& stored);

@@ -47,8 +47,11 @@ absl::StatusOr<std::vector<Release>> FetchReleases(Session& session, const std::
   std::vector<Release> releases(names.size());
   absl::Status status = Counter(session, "reading the cluster").InParallel(names.size(), [&](size_t at) {
     absl::StatusOr<Release> release = FetchRelease(config, names[at], 0);
-    if (release.ok()) releases[at] = std::move(*release);
-    return release.status();
+    if (!release.ok()) return release.status();
+    releases[at] = std::move(*release);
+    absl::StatusOr<v1::ConfigGuard> guard = FetchGuard(config, *listing, names[at]);
+    if (guard.ok()) releases[at].guard = *std::move(guard);
+    return guard.status();
   });
   if (!status.ok()) return status;
   std::erase_if(releases, [](const Release& release) { return release.details.number() == 0; });

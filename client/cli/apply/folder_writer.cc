@@ -10,6 +10,8 @@
 #include "client/cli/apply/folder.h"
 #include "client/cli/apply/folder_files.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/guard_text.h"
+#include "client/cli/config/rollout_syntax.h"
 #include "client/terminal/text.h"
 #include "common/formats/tree_builder.h"
 #include "common/formats/tree_files.h"
@@ -59,6 +61,27 @@ ConfigItems ItemsAsValues(const ConfigItems& all) {
   return values;
 }
 
+Node RolloutEntry(const v1::RolloutPlan& plan) {
+  Node entry = Map(), metrics = Map();
+  PutUnlessEmpty("steps",
+                 ListOf(plan.steps(), [](const v1::RolloutStep& step) { return Text(StepText(step)); }),
+                 &entry);
+  for (auto& [name, value] : SettingsOf(plan)) Put(name, Text(std::move(value)), &entry);
+  if (plan.requires_restart()) Put("require-restart", True(), &entry);
+  for (const v1::RolloutMetric& metric : plan.guard().metrics()) {
+    Node settings = Map();
+    Put("query", Text(metric.query()), &settings);
+    Put(metric.has_max() ? "max" : "min",
+        formats::MakeNode(Node::Kind::kNumber, {},
+                          Json(metric.has_max() ? metric.max() : metric.min()).dump()),
+        &settings);
+    if (metric.for_s() > 0) Put("for", Text(absl::FormatDuration(absl::Seconds(metric.for_s()))), &settings);
+    Put(metric.name(), std::move(settings), &metrics);
+  }
+  PutUnlessEmpty("metrics", std::move(metrics), &entry);
+  return entry;
+}
+
 class FolderWriter {
  public:
   absl::StatusOr<Node> EntryOf(const Release& release) {
@@ -86,6 +109,7 @@ class FolderWriter {
         &entry);
     PutUnlessEmpty("secrets", ListOf(release.secrets, Text), &entry);
     Put("seen", Number(release.details.number()), &entry);
+    if (release.guard.has_plan()) Put("rollout", RolloutEntry(release.guard.plan()), &entry);
     return entry;
   }
 

@@ -39,6 +39,7 @@ struct NamespaceState {
 
   bool exists = false;  // It has a release, perhaps only that of a rollout.
   Release current;
+  v1::ConfigGuard guard;
   // Newest first. If the namespace plainly agrees with the folder, this has only the current release.
   std::vector<v1::ConfigRelease> history;
   v1::Rollout rollout;                  // the last one; its id is 0 if it was not read, or if there was none

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,6 +27,7 @@ struct Step {
     kRecord,  // The content is right, but came by hand. An equal release gets the folder's mark.
     kDelete,
     kChangeRights,
+    kGuard,  // Only the guard differs.
   };
   enum class Outcome : uint8_t { kPlanned, kRefused, kDone, kRollingOut, kAborted, kHeld, kSkipped, kFailed };
 
@@ -53,6 +55,8 @@ struct Step {
   const NamespaceState* state = nullptr;
   v1::ConfigDiff diff;
   const v1::RolloutPlan* rollout = nullptr;  // null: everybody gets the release at once
+  std::optional<v1::ConfigGuard> guard;      // to be stored
+  const v1::RolloutPlan* guarded = nullptr;  // the declared rollout, or else a stored guard that stays
   bool repairs = false;                      // Its rollout completes at once if most clients are unhealthy.
   bool is_revert = false;                    // Only for kAbort: no publication follows.
   bool goes_back = false;                    // The declared content is current, or has been.

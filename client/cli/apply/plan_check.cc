@@ -65,6 +65,9 @@ class PlanChecker {
     for (Step& step : plan_.steps) {
       if (!options_.dry_run) CheckRight(&step);
       if (step.action == Step::Action::kDelete) CheckDeletion(&step);
+      if (step.action == Step::Action::kGuard && step.outcome != Step::Outcome::kRefused) {
+        if (absl::Status status = Check(&step); !status.ok()) return status;
+      }
       if (!publishes(step)) continue;
       counter.Show(done++, total);
       if (step.diff.from() == 0 || step.diff.parents_changed() ||
@@ -98,6 +101,7 @@ class PlanChecker {
                      absl::StrCat("permission denied: this needs config ", word, " on ", step->name));
     };
     need(Step::Action::kPublish, v1::Grant::ACTION_PUBLISH, "publish");
+    need(Step::Action::kGuard, v1::Grant::ACTION_PUBLISH, "publish");
     need(Step::Action::kAbort, v1::Grant::ACTION_ROLLOUT, "rollout");
     if (step->completes) need(Step::Action::kFollow, v1::Grant::ACTION_ROLLOUT, "rollout");
     need(Step::Action::kDelete, v1::Grant::ACTION_APPROVE, "approve");
@@ -142,8 +146,11 @@ class PlanChecker {
   }
 
   absl::Status Check(Step* step) {
-    if (absl::Status status = CheckNewPins(step); !status.ok()) return status;
-    v1::ConfigEdit edit = EditOf(step->diff, step->declared->content);
+    v1::ConfigEdit edit;
+    if (step->action == Step::Action::kPublish) {
+      if (absl::Status status = CheckNewPins(step); !status.ok()) return status;
+      edit = EditOf(step->diff, step->declared->content);
+    }
     // The cluster does not have these parents yet, or has them with other ancestors.
     if (edit.has_parents()) {
       auto& parents = *edit.mutable_parents()->mutable_parents();
@@ -163,6 +170,11 @@ class PlanChecker {
     if (options_.dry_run && (is_stranger || (only_reads && absl::IsPermissionDenied(answer.status())))) {
       ++skipped_;
       return CheckItems(edit, step);
+    }
+    if (RefusedPart(answer.status()) == kProtectionPart && step->action == Step::Action::kGuard) {
+      if (options_.dry_run)
+        plan_.notes.push_back("warning: the guard would stay as it is: " + MessageText(message));
+      return absl::OkStatus();
     }
     if (RefusedPart(answer.status()) == kProtectionPart) {
       RefuseByProtection(

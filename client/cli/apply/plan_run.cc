@@ -90,6 +90,8 @@ class PlanRunner {
         return Record(step);
       case Step::Action::kDelete:
         return Delete(*step);
+      case Step::Action::kGuard:
+        return StoreGuard(step);
       case Step::Action::kChangeRights:
         break;
     }
@@ -126,6 +128,15 @@ class PlanRunner {
     if (!answer.ok()) return answer.status();
     step->release = answer->release().number();
     return answer->has_rollout() ? Follow(answer->rollout(), step) : absl::OkStatus();
+  }
+
+  // The stored guard stays in force, so a refusal does not stop a revert or a change of rights.
+  absl::Status StoreGuard(Step* step) {
+    const absl::Status status = PublishStep(session_, step, options_, {}, /*dry_run=*/false).status();
+    if (RefusedPart(status) != kProtectionPart) return status;
+    step->outcome = Step::Outcome::kSkipped;
+    step->problem = "the guard stays as it is: " + MessageText(std::string(status.message()));
+    return absl::OkStatus();
   }
 
   bool IsRollingOut(const std::string& name) {
@@ -241,13 +252,19 @@ class PlanRunner {
 }  // namespace
 
 absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, Step* step, const RunOptions& options,
-                                                const v1::ConfigEdit& edit, bool dry_run) {
+                                                v1::ConfigEdit edit, bool dry_run) {
   PublicationArguments publication = PublicationOf(*step, options);
   publication.dry_run = dry_run;
+  if (step->guard.has_value()) *edit.mutable_guard() = *step->guard;
+  if (step->action == Step::Action::kGuard) {
+    publication.base.reset();  // A rollout may complete meanwhile.
+    return PublishEdit(session, publication, edit);
+  }
   publication.abort_rollout = dry_run && step->state->target.has_value();
-  v1::RolloutPlan repair = step->repairs ? *step->rollout : v1::RolloutPlan();
-  repair.set_repair(true);
-  const v1::RolloutPlan* rollout = step->repairs ? &repair : step->rollout;
+  // Members add the stored guard, for which the caller then needs no right on its service.
+  v1::RolloutPlan asked = step->declared->rollout.value_or(v1::RolloutPlan());
+  if (step->repairs) asked.set_repair(true);
+  const v1::RolloutPlan* rollout = step->rollout != nullptr ? &asked : nullptr;
   absl::StatusOr<v1::PublishResponse> answer =
       PublishEdit(session, publication, edit, {rollout, options.dry_run ? kCheckingDraft : kWritingDraft});
   // A large revert needs a draft, for which a full quota or store has no room. A rollback needs none.
@@ -260,13 +277,12 @@ absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, Step* step, co
     if (rollout != nullptr) *request.mutable_rollout() = *rollout;
     answer = ConfigClient(session.client()).Rollback(request);
   }
-  const std::optional<v1::RolloutPlan>& declared = step->declared->rollout;
-  if (RefusedPart(answer.status()) != kProtectionPart || !declared.has_value() || options.no_rollout ||
+  if (RefusedPart(answer.status()) != kProtectionPart || step->guarded == nullptr || options.no_rollout ||
       (step->rollout != nullptr && !step->repairs))
     return answer;
-  step->rollout = &*declared;
+  step->rollout = step->guarded;
   step->repairs = false;
-  return PublishStep(session, step, options, edit, dry_run);
+  return PublishStep(session, step, options, std::move(edit), dry_run);
 }
 
 absl::Status RunPlan(Session& session, const RunOptions& options, Plan* plan) {
@@ -288,7 +304,8 @@ absl::Status RunReverts(Session& session, const RunOptions& options, Plan* plan)
   }
   std::vector<Step*> steps;
   for (Step& step : plan->steps) {
-    if (step.declared == nullptr || step.action == Step::Action::kRecord || refused.contains(step.name))
+    if (step.declared == nullptr || step.action == Step::Action::kRecord ||
+        step.action == Step::Action::kGuard || refused.contains(step.name))
       continue;
     // The earlier content may need what the same commit changes in a parent.
     if ((only_stops ? step.is_revert : step.goes_back) &&

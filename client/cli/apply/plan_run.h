@@ -31,7 +31,7 @@ struct RunOptions {
 // Publishes `edit` for the step, or only tries that. If a protection refuses a shortcut, such as a repair,
 // the step gets its declared rollout.
 absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, Step* step, const RunOptions& options,
-                                                const v1::ConfigEdit& edit, bool dry_run);
+                                                v1::ConfigEdit edit, bool dry_run);
 
 // Tries each publication as a dry run, and refuses the steps that fail. Only for `options.dry_run`, a caller
 // without the right to that gets a note instead. Returns the errors that are not about one step.

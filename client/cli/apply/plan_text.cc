@@ -7,13 +7,15 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/guard_text.h"
 #include "client/terminal/text.h"
 
 namespace cairn::client::apply {
 namespace {
 
 // In the order of the enums.
-constexpr auto kActionNames = std::to_array({"publish", "follow", "abort", "record", "delete", "change"});
+constexpr auto kActionNames =
+    std::to_array({"publish", "follow", "abort", "record", "delete", "change", "guard"});
 constexpr auto kOutcomeNames =
     std::to_array({"planned", "refused", "done", "rolling-out", "aborted", "held", "skipped", "failed"});
 
@@ -60,6 +62,9 @@ std::string StepTitle(const Step& step) {
       return absl::StrCat("abort ", rollout, " of ", step.name);
     case Step::Action::kRecord:
       return absl::StrCat("record that ", step.name, " agrees with the folder, in an equal release");
+    case Step::Action::kGuard:
+      return absl::StrCat(step.declared->rollout.has_value() ? "store" : "remove", " the guard of ",
+                          step.name);
     case Step::Action::kDelete:
       return absl::StrCat("delete ", step.name, " with its history, drafts and secrets");
     default:
@@ -72,6 +77,8 @@ void PrintSteps(Session& session, const Plan& plan) {
   for (const Step& step : plan.steps) {
     session.out() << "== " << StepTitle(step) << '\n';
     if (step.action == Step::Action::kPublish) PrintChanges(session, step);
+    if (step.guard.has_value())
+      session.out() << "guard    " << GuardText(step.state->guard) << " → " << GuardText(*step.guard) << '\n';
     if (step.action == Step::Action::kDelete && !step.state->followers.empty())
       session.out() << "in use by " << step.state->followers << '\n';
     if (step.action == Step::Action::kDelete && !step.state->children.empty())
@@ -114,6 +121,7 @@ Json PlanToJson(const Plan& plan) {
                  {"text", StepTitle(step)},
                  {"outcome", kOutcomeNames.at(static_cast<size_t>(step.outcome))}};
     if (step.action == Step::Action::kPublish) json["diff"] = ToJson(step.diff);
+    if (step.guard.has_value()) json["guard"] = ToJson(*step.guard);
     if (step.action == Step::Action::kDelete && !step.state->followers.empty())
       json["in_use_by"] = step.state->followers;
     if (step.action == Step::Action::kDelete && !step.state->children.empty())

@@ -215,6 +215,7 @@ void AddConfigCommands(CLI::App& app, Action* action) {
   AddConfigChanges(*config, action);
   AddConfigReleases(*config, action);
   AddConfigRollout(*config, action);
+  AddConfigGuard(*config, action);
   AddConfigFiles(*config, action);
   AddConfigCopy(*config, action);
   AddConfigReencrypt(*config, action);

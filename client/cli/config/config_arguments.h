@@ -84,6 +84,7 @@ void AddConfigChanges(CLI::App& config, Action* action);   // set, remove, paren
 void AddConfigReleases(CLI::App& config, Action* action);  // draft, publish, rollback, retention, delete
 void AddConfigRollout(CLI::App& config, Action* action);   // rollout
 void AddConfigFiles(CLI::App& config, Action* action);     // import, export
+void AddConfigGuard(CLI::App& config, Action* action);
 void AddDraftRebase(CLI::App& draft, Action* action);
 void AddConfigReencrypt(CLI::App& config, Action* action);
 void AddConfigProtections(CLI::App& config, Action* action);  // protect, unprotect, protections

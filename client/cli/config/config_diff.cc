@@ -156,8 +156,10 @@ void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours, bool
   }
   if (diff.schema_changed()) printer.Title("another schema");
   if (diff.parents_changed()) printer.Title("other parents");
+  if (diff.guard_changed()) printer.Title("another guard");
   if (diff.more()) out << "there are more changes than one answer can hold\n";
-  if (diff.items().empty() && !diff.schema_changed() && !diff.parents_changed()) out << "nothing differs\n";
+  if (diff.items().empty() && !diff.schema_changed() && !diff.parents_changed() && !diff.guard_changed())
+    out << "nothing differs\n";
 }
 
 }  // namespace cairn::client

@@ -16,6 +16,7 @@
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/environments.h"
 #include "client/cli/config/followers.h"
+#include "client/cli/config/guard_text.h"
 #include "client/cli/config/protection_text.h"
 #include "client/cli/config/stored_items.h"
 #include "client/cli/positional_list.h"
@@ -265,6 +266,7 @@ int Describe(Session& session, const NamespaceArguments& arguments) {
     json["retention"] = ToJson(response->retention());
     if (response->has_rollout()) json["rollout"] = ToJson(response->rollout());
     json["children"] = std::vector<std::string>(response->children().begin(), response->children().end());
+    if (response->has_guard()) json["guard"] = ToJson(response->guard());
     if (response->has_demands()) json["demands"] = ToJson(response->demands());
     session.PrintJson(json);
     return kExitOk;
@@ -287,6 +289,7 @@ int Describe(Session& session, const NamespaceArguments& arguments) {
     out << "kept       releases " << response->oldest() << " to " << response->newest() << " ("
         << RetentionText(response->retention()) << ")\n";
   }
+  if (response->has_guard()) out << "guard      " << GuardText(response->guard()) << '\n';
   if (response->has_demands()) out << "protected  " << DemandsText(response->demands()) << '\n';
   if (!response->children().empty()) {
     out << "children   " << Printable(absl::StrJoin(response->children(), " ")) << '\n';

@@ -15,6 +15,7 @@
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/followers.h"
+#include "client/cli/config/guard_text.h"
 #include "client/cli/config/protection_text.h"
 #include "client/cli/config/publish_requests.h"
 #include "client/cli/config/stored_items.h"
@@ -71,7 +72,7 @@ void PrintWayToRelease(Session& session, const v1::GetDraftResponse& found) {
     return;
   }
   if (!found.has_review_obstacle()) {
-    out << "next: " << ReleaseCommand(draft, found.demands()) << '\n';
+    out << "next: " << ReleaseCommand(found) << '\n';
     return;
   }
   out << Printable(found.review_obstacle()) << "\nnext: "
@@ -97,6 +98,7 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
                  {"clear", edit.clear()},
                  {"set", ConfigListToJson(edit.set())},
                  {"remove", std::vector<std::string>(edit.remove().begin(), edit.remove().end())}};
+    if (edit.has_guard()) json["guard"] = ToJson(edit.guard());
     if (response->has_demands()) json["demands"] = ToJson(response->demands());
     if (response->has_review_obstacle()) json["review_obstacle"] = response->review_obstacle();
     if (arguments.items) json["items"] = ConfigListToJson(response->items());
@@ -132,6 +134,10 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
     const std::string& schema = response->edit().schema();
     session.out() << "new schema: " << (schema.empty() ? "none" : Printable(schema)) << '\n';
   }
+  if (response->has_guard() || compared->diff().guard_changed())
+    session.out() << "guard: " << GuardText(response->guard()) << '\n';
+  if (compared->diff().guard_changed())
+    session.out() << "new guard: " << GuardText(response->edit().guard()) << '\n';
   PrintWayToRelease(session, *response);
   return kExitOk;
 }

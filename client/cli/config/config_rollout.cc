@@ -10,7 +10,6 @@
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/publish_requests.h"
-#include "client/cli/config/rollout_metrics.h"
 #include "client/cli/config/rollout_options.h"
 #include "client/cli/config/rollout_text.h"
 #include "client/cli/config/rollout_watch.h"
@@ -65,18 +64,11 @@ struct StartArguments {
   uint64_t to = 0;
   SecretChoice secrets;
   RolloutOptions options;
-  std::optional<std::string> metrics_file;
   bool watch = false;
 };
 
 int Start(Session& session, const StartArguments& arguments) {
-  RolloutOptions options = arguments.options;
-  if (arguments.metrics_file.has_value()) {
-    absl::StatusOr<std::vector<v1::RolloutMetric>> metrics = ReadMetricsFile(*arguments.metrics_file);
-    if (!metrics.ok()) return session.FailUsage(metrics.status());
-    options.metrics = *std::move(metrics);
-  }
-  absl::StatusOr<v1::RolloutPlan> plan = PlanOf(options);
+  absl::StatusOr<v1::RolloutPlan> plan = PlanOf(arguments.options);
   if (!plan.ok()) return session.FailUsage(plan.status());
   if (absl::Status old = RefuseOldCluster(session.client()); !old.ok()) return session.Fail(old);
   if (absl::Status confirmed = ConfirmForce(session, arguments.publication); !confirmed.ok()) {
@@ -125,12 +117,12 @@ void AddStart(CLI::App& rollout, Action* action) {
       "(or).\n"
       "Of several zones, networks or values of one label, a client needs only one.\n"
       "A step also selects whom the steps before it select. Clients without an id are never selected.\n"
-      "With --bake, the steps are 10% and 50% unless you give some, and a step of 100% follows. Unless you "
-      "give\n"
-      "other limits, a rejection, crashes or a minute of bad health then abort the rollout. So does a step\n"
-      "that has not ended after three bakes and ten minutes.\n\n"
+      "The namespace's guard gives the options that you leave out: see cairn config guard. Without one, the\n"
+      "bake is 10m, and the steps are 10% and 50%. With a bake, a step of 100% follows.\n"
+      "With --step and no --bake, each step waits until you promote it.\n"
+      "Unless you give other limits, a rejection, crashes or a minute of bad health abort the rollout.\n\n"
       "Examples:\n"
-      "  cairn config rollout start acme/prod/shop next --bake 10m --watch\n"
+      "  cairn config rollout start acme/prod/shop next --watch\n"
       "  cairn config rollout start acme/prod/shop next --bake 10m --metrics shop.yaml\n"
       "  cairn config rollout start acme/prod/shop next --step 5% --bake 10m --service shop --max-unhealthy "
       "1\n"
@@ -149,58 +141,9 @@ void AddStart(CLI::App& rollout, Action* action) {
   AddSecretChoice(*command, &arguments->secrets);
   for (const char* choice : {"--keep-secrets", "--restore-secrets"})
     command->get_option(choice)->needs("--to");
-  command->add_option("--step", arguments->options.steps, "Whom a step selects; once for each step")
-      ->allow_extra_args(false);
-  CLI::Option* bake =
-      command->add_option("--bake", arguments->options.bake,
-                          "Go to the next step after this time, as in 10m, if the guard holds");
-  command->add_option(
-      "--deadline", arguments->options.deadline,
-      "Abort when a step has not ended after this time, as in 1h, unless it waits for a restart");
-  command
-      ->add_option("--metrics", arguments->metrics_file,
-                   "A YAML file with Prometheus queries and their limits, which each step must keep")
-      ->type_name("FILE")
-      ->needs(bake);
-  command
-      ->add_flag("--repair", arguments->options.repair,
-                 "It ends an outage: skip the steps, unless most clients have been healthy for a minute")
-      ->needs(bake);
-  command
-      ->add_flag("--require-restart", arguments->options.require_restart,
-                 "If the canaries need a restart to use it, abort unless one restarts before the deadline")
-      ->needs(bake);
-  command
-      ->add_option("--max-lost", arguments->options.max_lost,
-                   "Abort when more clients die with the release; a number, or N%")
-      ->type_name("LIMIT");
-  CLI::Option* service = command->add_option("--service", arguments->options.service,
-                                             "Guard the health of this service, whose instance ids are the "
-                                             "clients' ids. With --bake, the guard looks for one by itself");
-  command
-      ->add_option("--service-namespace", arguments->options.service_namespace,
-                   "The service's namespace, if not default")
-      ->needs(service);
-  command
-      ->add_option("--max-unhealthy", arguments->options.max_unhealthy,
-                   "Abort when more instances fail on the release; a number, or N%; 10% when left out")
-      ->type_name("LIMIT")
-      ->needs(service);
-  command->add_option("--max-rejected", arguments->options.max_rejected,
-                      "Abort when more clients than this reject it");
-  command
-      ->add_option("--max-rejected-percent", arguments->options.max_rejected_percent,
-                   "Abort when more than this share of the selected clients rejects it")
-      ->check(CLI::Range(0.0, 100.0));
-  CLI::Option* applied =
-      command
-          ->add_option("--min-applied-percent", arguments->options.min_applied_percent,
-                       "Abort unless this share of the selected clients has applied it --within")
-          ->check(CLI::Range(0.0, 100.0));
-  CLI::Option* within =
-      command->add_option("--within", arguments->options.within, "Time after each step begins, as in 60s");
-  applied->needs(within);
-  within->needs(applied);
+  AddRolloutOptions(*command, &arguments->options);
+  command->add_flag("--repair", arguments->options.repair,
+                    "It ends an outage: skip the steps, unless most clients have been healthy for a minute");
   command->add_flag("--watch", arguments->watch, "Then follow it to its end");
   AddPublication(*command, &arguments->publication);
   Runs(command, action, arguments, Start);
@@ -360,7 +303,7 @@ void AddConfigRollout(CLI::App& config, Action* action) {
   CLI::App* rollout = config.add_subcommand("rollout", "Bring a release to clients step by step");
   rollout->footer(
       "Examples:\n"
-      "  cairn config rollout start acme/prod/shop next --bake 10m --watch\n"
+      "  cairn config rollout start acme/prod/shop next --watch\n"
       "  cairn config rollout start acme/prod/shop next --step label:canary=yes --step 10%\n"
       "  cairn config rollout watch acme/prod/shop\n"
       "  cairn config rollout promote acme/prod/shop\n"

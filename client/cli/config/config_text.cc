@@ -221,6 +221,7 @@ Json ToJson(const v1::ConfigDiff& diff) {
   for (const v1::ConfigItem& item : diff.overridden()) json["overridden"].push_back(ToJson(item));
   json["schema_changed"] = diff.schema_changed();
   json["parents_changed"] = diff.parents_changed();
+  if (diff.guard_changed()) json["guard_changed"] = true;
   json["more"] = diff.more();
   return json;
 }
@@ -375,6 +376,9 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
   for (std::string& limit : LimitsOnFaults(guard)) rules.push_back(std::move(limit));
   if (rollout.plan().requires_restart()) rules.emplace_back("a restart must prove the release in time");
   PrintField(out, "guard", absl::StrJoin(rules, ", "));
+  const bool has_found_none =
+      guard.finds_services() && rollout.state() == v1::ROLLOUT_STATE_RUNNING && ServicesText(rollout).empty();
+  PrintField(out, "services", has_found_none ? "no client has an instance so far" : ServicesText(rollout));
   PrintField(out, "clients", ProgressText(rollout));
   PrintField(out, "canaries", CanariesText(rollout));
   for (const std::string& line : MetricLines(rollout)) PrintField(out, "metric", line);

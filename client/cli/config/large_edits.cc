@@ -9,6 +9,7 @@
 #include "absl/time/clock.h"
 #include "client/error.h"
 #include "common/config_files/import_export.h"
+#include "google/protobuf/util/message_differencer.h"
 
 namespace cairn::client {
 namespace {
@@ -31,7 +32,9 @@ bool HasOnly(const v1::ConfigEdit& drafted, const v1::ConfigEdit& edit) {
          std::set<std::string>(drafted.remove().begin(), drafted.remove().end()) == removed &&
          drafted.clear() == edit.clear() && drafted.has_schema() == edit.has_schema() &&
          drafted.schema() == edit.schema() && drafted.has_parents() == edit.has_parents() &&
-         drafted.parents().SerializeAsString() == edit.parents().SerializeAsString();
+         drafted.parents().SerializeAsString() == edit.parents().SerializeAsString() &&
+         drafted.has_guard() == edit.has_guard() &&
+         google::protobuf::util::MessageDifferencer::Equals(drafted.guard(), edit.guard());
 }
 
 // A user who may only draft must not get an edit published by adding it to this draft.

@@ -27,11 +27,14 @@ std::string DemandsText(const v1::ConfigDemands& demands) {
                       parts.empty() ? "" : ": a release needs ", absl::StrJoin(parts, " and "));
 }
 
-std::string ReleaseCommand(const v1::ConfigDraft& draft, const v1::ConfigDemands& demands) {
-  const bool bakes = demands.min_bake_s() > 0;
-  return absl::StrCat("cairn config ", bakes ? "rollout start " : "publish ", Printable(draft.namespace_()),
-                      " ", Printable(draft.draft()), " --draft-revision ", draft.revision(),
-                      bakes ? " --bake " + absl::FormatDuration(absl::Seconds(demands.min_bake_s())) : "");
+std::string ReleaseCommand(const v1::GetDraftResponse& found) {
+  const v1::ConfigDraft& draft = found.draft();
+  const bool has_guard = (found.edit().has_guard() ? found.edit().guard() : found.guard()).has_plan();
+  const uint32_t bake_s = has_guard ? 0 : found.demands().min_bake_s();
+  return absl::StrCat("cairn config ", has_guard || bake_s > 0 ? "rollout start " : "publish ",
+                      Printable(draft.namespace_()), " ", Printable(draft.draft()), " --draft-revision ",
+                      draft.revision(),
+                      bake_s > 0 ? " --bake " + absl::FormatDuration(absl::Seconds(bake_s)) : "");
 }
 
 Json ToJson(const v1::ConfigProtection& protection) {

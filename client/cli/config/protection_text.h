@@ -15,7 +15,7 @@ std::string ProtectionText(const v1::ConfigProtection& protection);
 // "by acme/prod: a release needs a second person and a bake of 5m".
 std::string DemandsText(const v1::ConfigDemands& demands);
 // The command that releases exactly this revision of the draft.
-std::string ReleaseCommand(const v1::ConfigDraft& draft, const v1::ConfigDemands& demands);
+std::string ReleaseCommand(const v1::GetDraftResponse& found);
 
 Json ToJson(const v1::ConfigProtection& protection);
 Json ToJson(const v1::ConfigDemands& demands);

@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/cli/config/rollout_metrics.h"
 #include "client/cli/config/rollout_syntax.h"
 #include "client/terminal/service_text.h"
 #include "client/terminal/text.h"
@@ -46,6 +47,52 @@ absl::Status ParseLimitsOnFaults(const RolloutOptions& options, v1::RolloutGuard
 
 }  // namespace
 
+void AddRolloutOptions(CLI::App& command, RolloutOptions* options) {
+  command.add_option("--step", options->steps, "Whom a step selects; once for each step")
+      ->allow_extra_args(false);
+  command.add_option("--bake", options->bake,
+                     "Go to the next step after this time, as in 10m, if the guard holds");
+  command.add_option(
+      "--deadline", options->deadline,
+      "Abort when a step has not ended after this time, as in 1h, unless it waits for a restart");
+  command
+      .add_option("--metrics", options->metrics_file,
+                  "A YAML file with Prometheus queries and their limits, which each step must keep")
+      ->type_name("FILE");
+  command.add_flag("--require-restart", options->require_restart,
+                   "If the canaries need a restart to use it, abort unless one restarts before the deadline");
+  command
+      .add_option("--max-lost", options->max_lost,
+                  "Abort when more clients die with the release; a number, or N%")
+      ->type_name("LIMIT");
+  CLI::Option* service = command.add_option(
+      "--service", options->service,
+      "Watch only this service, whose instance ids are the clients' ids. Otherwise the guard looks for them");
+  command
+      .add_option("--service-namespace", options->service_namespace,
+                  "The service's namespace, if not default")
+      ->needs(service);
+  command
+      .add_option("--max-unhealthy", options->max_unhealthy,
+                  "Abort as soon as more instances of the named service fail on the release; a number, or N%")
+      ->type_name("LIMIT");
+  command.add_option("--max-rejected", options->max_rejected,
+                     "Abort when more clients than this reject it; 0 when left out");
+  command
+      .add_option("--max-rejected-percent", options->max_rejected_percent,
+                  "Abort when more than this share of the selected clients rejects it")
+      ->check(CLI::Range(0.0, 100.0));
+  CLI::Option* applied =
+      command
+          .add_option("--min-applied-percent", options->min_applied_percent,
+                      "Abort unless this share of the selected clients has applied it --within")
+          ->check(CLI::Range(0.0, 100.0));
+  CLI::Option* within =
+      command.add_option("--within", options->within, "Time after each step begins, as in 60s");
+  applied->needs(within);
+  within->needs(applied);
+}
+
 absl::StatusOr<v1::RolloutPlan> PlanOf(const RolloutOptions& options) {
   v1::RolloutPlan plan;
   for (const std::string& text : options.steps) {
@@ -61,8 +108,6 @@ absl::StatusOr<v1::RolloutPlan> PlanOf(const RolloutOptions& options) {
     }
     plan.set_bake_s(static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(bake, absl::Seconds(1)))));
   }
-  if (plan.steps().empty() && plan.bake_s() == 0)
-    return absl::InvalidArgumentError("--step is required, unless --bake is given");
   if (!options.deadline.empty()) {
     const absl::Duration deadline = PeriodOrZero(options.deadline);
     if (deadline < absl::Seconds(plan.bake_s() + 30) || deadline > absl::Hours(30 * 24)) {
@@ -85,7 +130,10 @@ absl::StatusOr<v1::RolloutPlan> PlanOf(const RolloutOptions& options) {
     guard.set_min_applied_percent(options.min_applied_percent);
     guard.set_within_s(*within);
   }
-  guard.mutable_metrics()->Assign(options.metrics.begin(), options.metrics.end());
+  const absl::StatusOr<std::vector<v1::RolloutMetric>> metrics =
+      options.metrics_file.has_value() ? ReadMetricsFile(*options.metrics_file) : options.metrics;
+  if (!metrics.ok()) return metrics.status();
+  guard.mutable_metrics()->Assign(metrics->begin(), metrics->end());
   if (guard.ByteSizeLong() > 0) *plan.mutable_guard() = guard;
   return plan;
 }

@@ -1,6 +1,7 @@
-// Turns the options of `config rollout start` into a plan. A folder's cairn.yaml has the same options.
+// Turns the options of `config rollout start` and `config guard` into a plan. A folder's cairn.yaml has the
+// same options.
 //
-// Thread safety: values and a pure function.
+// Thread safety: values and free functions.
 #ifndef CAIRN_CLIENT_CLI_CONFIG_ROLLOUT_OPTIONS_H_
 #define CAIRN_CLIENT_CLI_CONFIG_ROLLOUT_OPTIONS_H_
 
@@ -9,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "CLI/CLI.hpp"
 #include "absl/status/statusor.h"
 #include "proto/cairn/v1/config.pb.h"
 
@@ -22,7 +24,11 @@ struct RolloutOptions {
   std::string within, bake, max_lost, max_unhealthy, service, service_namespace, deadline;
   bool repair = false, require_restart = false;
   std::vector<v1::RolloutMetric> metrics;
+  std::optional<std::string> metrics_file;
 };
+
+// All but --repair.
+void AddRolloutOptions(CLI::App& command, RolloutOptions* options);
 
 // INVALID_ARGUMENT names the wrong option.
 absl::StatusOr<v1::RolloutPlan> PlanOf(const RolloutOptions& options);

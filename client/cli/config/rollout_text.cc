@@ -1,6 +1,7 @@
 #include "client/cli/config/rollout_text.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -147,12 +148,21 @@ std::vector<std::string> MetricLines(const v1::Rollout& rollout) {
   return lines;
 }
 
+std::string ServicesText(const v1::Rollout& rollout) {
+  std::set<std::string> names;
+  const auto add = [&names](const auto& one) {
+    if (!one.service().empty())
+      names.insert(absl::StrCat(one.service(), one.service_namespace().empty() ? "" : " in ",
+                                one.service_namespace()));
+  };
+  add(rollout.plan().guard());
+  for (const v1::RolloutService& found : rollout.services()) add(found);
+  return Printable(absl::StrJoin(names, ", "));
+}
+
 std::string LineOnService(const v1::Rollout& rollout) {
-  const v1::RolloutGuard& guard = rollout.plan().guard();
-  if (guard.service().empty()) return "";
-  return absl::StrCat("the guard watches the instances of ", Printable(guard.service()),
-                      guard.service_namespace().empty() ? "" : " in ", Printable(guard.service_namespace()),
-                      "\n");
+  const std::string services = ServicesText(rollout);
+  return services.empty() ? "" : absl::StrCat("the guard watches the instances of ", services, "\n");
 }
 
 std::string AdviceOnRollout(const v1::Rollout& rollout) {
@@ -211,6 +221,11 @@ void AddClockAndFaults(const v1::Rollout& rollout, Json* json) {
   if (rollout.plan().requires_restart()) all["requires_restart"] = true;
   for (const v1::RolloutCanary& canary : rollout.canaries())
     all["canaries"].push_back({{"namespace", canary.namespace_()}, {"id", BytesToJson(canary.id())}});
+  for (const v1::RolloutService& found : rollout.services()) {
+    all["services"].push_back({{"namespace", found.namespace_()},
+                               {"service_namespace", found.service_namespace()},
+                               {"service", found.service()}});
+  }
   for (int i = 0; i < rollout.plan().guard().metrics_size(); ++i)
     all["metrics"].push_back(MetricToJson(rollout.plan().guard().metrics(i), StateOfMetric(rollout, i)));
   if (rollout.plan().bake_s() == 0) return;

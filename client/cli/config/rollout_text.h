@@ -23,7 +23,9 @@ std::string FetchersText(const v1::Rollout& rollout);
 std::string CanariesText(const v1::Rollout& rollout);
 // One line for each metric, such as "errors is 0.01, at most 0.05; 0 before".
 std::vector<std::string> MetricLines(const v1::Rollout& rollout);
-// Names the service that the guard watches, with a line end. Empty if there is none.
+// The services that the guard watches, or "".
+std::string ServicesText(const v1::Rollout& rollout);
+// The same as a sentence with a line end, or "".
 std::string LineOnService(const v1::Rollout& rollout);
 // What to do next. Empty unless the guard has aborted the rollout, or it awaits a restart.
 std::string AdviceOnRollout(const v1::Rollout& rollout);

@@ -38,7 +38,7 @@ enum class QueryKind : uint32_t {
   kUsage = 15,           // a cairn.v1.ListUsageRequest; the response of that member alone
   kRunningMembers = 16,  // nothing; from a leader, the decimal ids that it hears, each followed by a space
   kConfigHasInstance =
-      17,                // a cairn.v1.Rollout; "1" if a client of it has an instance of the guard's service
+      17,                // from b733c23: a cairn.v1.Rollout; "1" if a client has an instance of its service
   kMostHistory = 18,     // nothing; while room is short, the two decimal numbers of a storage::HistorySize
   kRunCheck = 19,        // an internal.RemoteRun; "1" if kCheckResult will follow
   kCheckResult = 20,     // an internal.RemoteRun; nothing
@@ -47,7 +47,6 @@ enum class QueryKind : uint32_t {
   kFetchHistory = 23,    // an internal.HistoryPlace; an internal.HistoryPart
   kShareWaits = 24,      // an internal.HistoryPart from a leader; nothing
   kInstanceTimers = 25,  // an internal.InstanceKey; from a leader, "1" and an internal.InstanceTimers
-  kConfigServices = 26,  // a namespace; the services that have instances of its clients, one in each line
 };
 
 class MemberQueries {

@@ -32,15 +32,21 @@ struct InstanceHealth {
 };
 InstanceHealth HealthOf(const v1::Instance& instance);
 
-// Looks up an instance of the guard's service. Returns nullopt if there is none.
+struct WatchedService {
+  std::string name_space, service;  // An empty namespace is the default one.
+};
+inline WatchedService ServiceOf(const v1::RolloutGuard& guard) {
+  return {guard.service_namespace(), guard.service()};
+}
+
+// Returns nullopt if there is no such instance. `id` can also be "ADDRESS:PORT", or "ADDRESS:" for any port.
 using FindInstanceHealth =
-    std::function<std::optional<InstanceHealth>(const v1::RolloutGuard& guard, std::string_view id)>;
+    std::function<std::optional<InstanceHealth>(const WatchedService&, std::string_view id)>;
 using InstanceVisitor =
     std::function<void(const std::string& id, const std::string& address, const InstanceHealth& health)>;
-// Visits all instances of the guard's service.
-using VisitInstances = std::function<void(const v1::RolloutGuard& guard, const InstanceVisitor& visit)>;
-// True on the leader while an instance of the guard's service is overdue, but still listed as healthy.
-using HasOverdueInstances = std::function<bool(const v1::RolloutGuard& guard)>;
+using VisitInstances = std::function<void(const WatchedService&, const InstanceVisitor& visit)>;
+// True on the leader while an instance of the service is overdue, but still listed as healthy.
+using HasOverdueInstances = std::function<bool(const WatchedService&)>;
 
 }  // namespace cairn::server
 

@@ -57,6 +57,7 @@ inline constexpr size_t kHashFrom = 100;
 // A starting client waits at most this long for a place among the canaries. It then gets the base.
 inline constexpr absl::Duration kWaitForPlace = absl::Seconds(2);
 inline constexpr size_t kMetricQueryBytes = 4096;
+inline constexpr size_t kGuardBytes = 64 << 10;
 
 // --- Protections ---
 inline constexpr int kPipelineUsers = 16;

@@ -38,7 +38,7 @@ struct ClientReport {
 struct RolloutClient {
   const std::string& name_space;  // that it follows
   const ConfigIdentity& identity;
-  std::string_view instance_id, key = {}, run_id = {};
+  std::string_view instance_id, name = {}, key = {}, run_id = {};
   std::optional<std::string_view> user = {};  // as in ClientReport
   uint64_t client = 0, run = 0;
   absl::Duration opened_at = {};

@@ -34,6 +34,7 @@ struct ConfigWatches::Client : Watcher {
     return {.name_space = name_space,
             .identity = identity,
             .instance_id = identity.id,
+            .name = client_name,
             .key = key,
             .run_id = run_id,
             .user = counts_by_user ? std::optional(caller.user()) : std::nullopt,
@@ -489,27 +490,6 @@ std::vector<RolloutClient> ConfigWatches::ClientsOf(const ConfigNamespace& rollo
     }
   }
   return clients;
-}
-
-bool ConfigWatches::HasClient(const std::string& name_space,
-                              absl::FunctionRef<bool(const std::string& id)> matches) const {
-  const auto groups = affected_.find(name_space);
-  return groups != affected_.end() && std::ranges::any_of(groups->second, [&](const std::string& name) {
-           return std::ranges::any_of(groups_.at(name)->watchers, [&](const auto& one) {
-             return matches(static_cast<const Client&>(*one.second).identity.id);
-           });
-         });
-}
-
-void ConfigWatches::VisitClients(
-    const std::string& name_space,
-    absl::FunctionRef<void(const std::string& id, const std::string& name)> visit) const {
-  const auto group = groups_.find(name_space);
-  if (group == groups_.end()) return;
-  for (const auto& [number, one] : group->second->watchers) {
-    const auto& watcher = static_cast<const Client&>(*one);
-    visit(watcher.identity.id, watcher.client_name);
-  }
 }
 
 void ConfigWatches::List(const cairn::v1::ListConfigClientsRequest& request, uint32_t limit,

@@ -73,11 +73,6 @@ class ConfigWatches final : public TableWatches {
   // The clients with an id that the namespace's rollout can reach, also if it is only planned. They are valid
   // until the watches change.
   std::vector<RolloutClient> ClientsOf(const ConfigNamespace& rollout) const;
-  // True if a client of the namespace, or of a child, has an id that `matches`.
-  bool HasClient(const std::string& name_space, absl::FunctionRef<bool(const std::string& id)> matches) const;
-  // Visits the clients of the namespace itself.
-  void VisitClients(const std::string& name_space,
-                    absl::FunctionRef<void(const std::string& id, const std::string& name)> visit) const;
   // Appends those of a namespace (empty: of all), at most `limit` in all.
   void List(const cairn::v1::ListConfigClientsRequest& request, uint32_t limit,
             cairn::v1::ListConfigClientsResponse* response) const;

@@ -58,6 +58,7 @@ class DraftEditor {
       KeepSchema();
     }
     if (edit.has_parents()) *record_.mutable_parents() = edit.parents();
+    if (command_.has_guard()) record_.set_guard(command_.guard());
     if (edit.has_schema()) {
       ConfigDraftItem schema;
       schema.mutable_item()->set_value(edit.schema());
@@ -238,7 +239,8 @@ ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, Conf
   ConfigResult nobody;
   ConfigResult* out = result == nullptr ? &nobody : result;
   const ClientError error = ApplyConfigChange(command, OwnerFor(user, *txn), tables, out);
-  if (error == ClientError::kOk && command.has_clearance() && !out->unchanged())
+  if (error == ClientError::kOk && command.has_clearance() &&
+      (!out->unchanged() || command.publish().has_guard()))
     RecordClearance(command, *out, &tables);
   return error;
 }
@@ -254,7 +256,7 @@ void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit) {
     case internal::ConfigCommand::kPublish:
       needs(internal::CONFIG_PUBLISH);
       if (!command.publish().plan().empty() || command.publish().steps() != 0 ||
-          command.publish().abort_rollout())
+          command.publish().abort_rollout() || command.publish().has_guard())
         needs(internal::CONFIG_ROLLOUT);
       if (command.publish().forced()) needs(internal::CONFIG_APPROVE);
       return;

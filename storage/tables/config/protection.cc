@@ -59,7 +59,8 @@ void RecordClearance(const internal::ConfigCommand& command, const internal::Con
   Emergency& emergency = *emergencies.add_latest() = clearance.emergency();
   emergency.set_namespace_(command.namespace_());
   emergency.set_time_ms(command.now_ms());
-  emergency.set_kind(command.has_publish()            ? Emergency::PUBLICATION
+  emergency.set_kind(result.unchanged()               ? Emergency::GUARD
+                     : command.has_publish()          ? Emergency::PUBLICATION
                      : command.has_move_rollout()     ? Emergency::PROMOTION
                      : command.has_delete_namespace() ? Emergency::DELETION
                                                       : Emergency::RETENTION);

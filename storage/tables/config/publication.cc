@@ -176,6 +176,8 @@ class Publisher {
       if (HoldsTooMuch()) return ClientError::kConfigHistoryFull;
       MarkRelease(clearance, &release_);
       Write();
+    } else if (publication_.has_guard()) {
+      tables_->PutHead(head_);
     }
     FillIn(result);
     return ClientError::kOk;
@@ -191,12 +193,18 @@ class Publisher {
   ClientError Prepare(const cairn::v1::ConfigEdit* drafted) {
     head_ = reads_.head(name_space_).value_or(ConfigHead());
     if (head_.current() != publication_.base()) return ClientError::kConfigConflict;
-    if (RolloutRuns(head_) && !publication_.abort_rollout()) return ClientError::kConfigRolloutRunning;
+    if (publication_.has_guard()) head_.set_guard(publication_.guard());
+    unchanged_ = publication_.has_guard() && publication_.has_edit() &&
+                 publication_.edit().ByteSizeLong() == 0 && publication_.plan().empty() &&
+                 !publication_.abort_rollout();
+    if (RolloutRuns(head_) && !publication_.abort_rollout() && !unchanged_)
+      return ClientError::kConfigRolloutRunning;
     if (head_.current() != 0) {
       std::optional<ConfigReleaseRecord> base = reads_.release(name_space_, head_.current());
       CAIRN_CHECK(base.has_value()) << "the current release is not there";
       base_ = *std::move(base);
     }
+    if (unchanged_) return head_.oldest() == 0 ? ClientError::kConfigNotFound : ClientError::kOk;
     Describe();
     ClientError error = ClientError::kOk;
     switch (publication_.content_case()) {

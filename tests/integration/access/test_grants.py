@@ -461,7 +461,7 @@ def test_answers_name_only_the_children_that_the_caller_may_read(root, user):
 def test_reports_count_by_user_and_client_id(cluster, root, user):
     name = "reports/prod/shop"
     root.must("Publish", namespace=name, edit=setting("a"))
-    root.must("Publish", namespace=name, edit=setting("a", "2"), rollout=PLAN)
+    root.must("Publish", namespace=name, edit=setting("a", "2"), rollout=PLAN | {"guard": {"max_rejected": 2}})
     owner, other = user(("config read", name)), user(("config read", name))
 
     def report(who, member, **fields):

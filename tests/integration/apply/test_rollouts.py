@@ -89,7 +89,7 @@ def test_only_a_revert_ends_a_paused_rollout(folder):
     folder.config("rollout pause", "--author", "ann")
     folder.declare_shop("pool: 0\nother: 1", rollout={"bake": "1h"})
     assert "is paused by ann" in folder.apply(code=1)
-    folder.declare_shop("pool: 5")
+    folder.declare_shop("pool: 5", rollout={"bake": "1h"})
     assert folder.steps() == [("abort", folder.shop, "done")]
 
 

@@ -151,7 +151,7 @@ def test_one_of_two_files_with_one_id_rejects_a_release(cairn, agent):
     agent.write(f"files: {json.dumps([strict, shared | {'target': f'{agent.path}/late', 'debounce': '1s'}])}\n")
     agent.start()
     wait_for_text(cairn, "2 running", "describe", name)
-    roll_out(cairn, name)
+    roll_out(cairn, name, "--max-rejected", "1")
 
     def states():
         return sorted(each["state"] for each in cairn.json("config", "clients", name)["clients"])
@@ -161,7 +161,7 @@ def test_one_of_two_files_with_one_id_rejects_a_release(cairn, agent):
     )
     wait_for_text(cairn, "1 rejected", "rollout", "status", name)
     assert "1 of 1 clients reject the release" in cairn("config", "rollout", "promote", name, code=1)
-    assert "completed" in cairn("config", "rollout", "promote", name, "--force")
+    assert "promoted by hand, although clients rejected it" in cairn("config", "rollout", "promote", name, "--force")
 
 
 def test_the_agent_refuses_the_health_of_a_service_that_it_lacks(agent, cli):
@@ -242,7 +242,7 @@ def test_the_guard_finds_the_service_while_the_member_of_its_clients_is_away(ser
         assert "the guard" not in roll_out(cairn, "acme/prod/shop", "--bake", "10m", "--dry-run")
         three.members[2].terminate()
         assert "the guard watches the instances of shop" in roll_out(cairn, "acme/prod/shop", "--bake", "10m")
-        assert "a member did not answer" in roll_out(cairn, "acme/prod/batch", "--bake", "10m")
+        assert "the guard watches" not in roll_out(cairn, "acme/prod/batch", "--bake", "10m")
 
 
 def test_a_report_passes_the_lingering_watch_of_an_earlier_run(server):

@@ -295,7 +295,7 @@ def test_wrong_command_lines_and_names(config, tmp_path):
         (), ("get",), ("nonsense",), ("set", name, "k"), ("set", name, "k", "v", "--file", "f"),
         ("set", name, "k", "v", "--format", "xml"), ("set", name, "k", "v", "--draft", "d", "--dry-run"),
         ("set", name, "k", "--file", str(tmp_path / "none")), ("get", name, "--label", "x"),
-        ("rollback", name), ("rollback", name, "0"), ("rollout", "start", name), ("rollout", "start", name, "--step", "all"),
+        ("rollback", name), ("rollback", name, "0"), ("rollout", "start", name, "--step", "all"),
         ("rollout", "start", name, "--step", "10%", "--min-applied-percent", "5"),
         ("import", name, str(tmp_path / "x.txt")), ("import", name, "-"), ("export", name, str(tmp_path / "x.txt")),
         ("watch", name, "--report", "applied"), ("watch", name, "--report", "maybe", "--id", "x"),
@@ -543,7 +543,7 @@ def test_a_rollout_is_followed_though_a_member_is_killed(cli, cluster):
         try:
             for watch in (good, bad):
                 Lines(watch).wait_for("release 1, 1 item")
-            started = here("rollout", "start", name, "next", "--step", "label:canary=yes", "--step", "zone:south").stdout
+            started = here("rollout", "start", name, "next", "--step", "label:canary=yes", "--step", "zone:south", "--max-rejected", "1").stdout
             assert started.startswith(f"release 2 of {name} is rolling out, step 1 of 2 (rollout ")
             assert "rollout" in here("set", name, "a", "3", code=FAILED).stderr, "one rollout at a time"
             with here.start("rollout", "watch", name) as follower:
@@ -569,7 +569,7 @@ def test_a_rollout_is_followed_though_a_member_is_killed(cli, cluster):
             assert here.values(name, *canary) == {"a": "1"}
             assert here.json("history", name)["releases"][0]["state"] == "aborted"
             again = here.json("rollout", "start", name, "--to", "2", "--step", "0%", "--max-rejected", "5")
-            assert again["release"]["restored"] == 2 and again["rollout"]["guard"] == {"max_rejected": 5}
+            assert again["release"]["restored"] == 2 and again["rollout"]["guard"]["max_rejected"] == 5
             here("rollout", "promote", name, "--complete")
             assert here("rollout", "watch", name).stdout.startswith("completed: ") and here.values(name) == {"a": "2"}
         finally:

@@ -96,6 +96,29 @@ std::optional<UnmetRule> CheckBake(const ProtectionFacts& facts, const Protected
                                 "cairn config rollout start ", facts.name, " ", content, " --bake ", bake)};
 }
 
+// Whoever needs no second person could weaken the guard anyway.
+std::optional<UnmetRule> CheckFollowsGuard(const ProtectionFacts& facts, const ProtectedChange& change) {
+  const Cover* cover = DemandingReview(facts);
+  if (cover == nullptr || !change.evades_guard || facts.is_unread_and_new) return std::nullopt;
+  return UnmetRule{
+      cover, "a release must be a rollout that follows the namespace's guard",
+      absl::StrCat("cairn config rollout start ", facts.name, " ", change.draft, " --draft-revision ",
+                   change.reviewed_revision, ", or ask an editor to put another guard into the draft")};
+}
+
+std::optional<UnmetRule> CheckNewGuard(const ProtectionFacts& facts, const ProtectedChange& change) {
+  if (!change.weakens_guard) return std::nullopt;
+  if (std::optional<UnmetRule> review = CheckReview(facts, change)) {
+    review->rule = "this may weaken its guard, so " + review->rule;
+    return review;
+  }
+  const Cover* cover = DemandingBake(facts);
+  if (cover == nullptr || change.guard_bake_s.value_or(UINT32_MAX) >= cover->protection->min_bake_s())
+    return std::nullopt;
+  return UnmetRule{cover, "its guard needs a bake of at least " + BakeText(*cover),
+                   "give the guard that bake"};
+}
+
 std::optional<UnmetRule> CheckAge(const ProtectionFacts& facts, const ProtectedChange& change) {
   const Cover* cover = DemandingBake(facts);
   if (cover == nullptr) return std::nullopt;
@@ -116,8 +139,10 @@ std::optional<UnmetRule> FindUnmetRule(const ProtectionFacts& facts, const Prote
                          absl::StrCat("let that rollout end or run cairn config rollout abort ",
                                       change.rolling_parent, ", then set the parents again")};
       }
-      const std::optional<UnmetRule> review = CheckReview(facts, change);
-      return review.has_value() ? review : CheckBake(facts, change);
+      for (const auto check : {CheckReview, CheckFollowsGuard}) {
+        if (std::optional<UnmetRule> unmet = check(facts, change)) return unmet;
+      }
+      return CheckBake(facts, change);
     }
     case ProtectedChange::Kind::kPromotion:
       return CheckAge(facts, change);
@@ -168,11 +193,12 @@ absl::StatusOr<internal::ConfigClearance> JudgeProtectedChange(const ProtectionF
   internal::ConfigClearance clearance;
   if (facts.covers.empty()) return clearance;
   clearance.set_keeps_values(change.keeps_values);
-  if (change.keeps_values) return clearance;
+  const std::optional<UnmetRule> of_guard = CheckNewGuard(facts, change);
+  if (change.keeps_values && !of_guard.has_value()) return clearance;
   // A release that meets the rules gets no mark even if it goes back, so one person can still undo it.
-  const std::optional<UnmetRule> unmet = FindUnmetRule(facts, change);
+  const std::optional<UnmetRule> unmet = of_guard.has_value() ? of_guard : FindUnmetRule(facts, change);
   if (!unmet.has_value()) return clearance;
-  const Undo undo = change.find_undo();
+  const Undo undo = of_guard.has_value() ? Undo() : change.find_undo();
   // A pipeline makes a repair of each revert by itself. If only that is amiss, one person can still go back.
   ProtectedChange without_repair = change;
   without_repair.is_repair = false;

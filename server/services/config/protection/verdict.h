@@ -43,6 +43,9 @@ struct ProtectedChange {
   uint64_t restores = 0;
   uint32_t bake_s = 0;
   bool is_repair = false;
+  bool evades_guard = false;                  // It is no rollout, or a weaker one than the namespace's guard.
+  bool weakens_guard = false;                 // It stores a weaker guard.
+  std::optional<uint32_t> guard_bake_s = {};  // of that guard; not set if it takes the protection's
 
   // Of a promotion.
   absl::Duration rollout_age = absl::ZeroDuration();

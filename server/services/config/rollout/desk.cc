@@ -87,6 +87,7 @@ void RolloutDesk::Count(const ConfigNamespace& rollout) {
   TakeBackElsewhere(rollout, clients);
   clients_.fetchers.Count(rollout, clients, totals);
   clients_.runs.Count(rollout, clients, totals);
+  if (kernel_.store().level() < storage::Level::kSafeChoices) totals.clear_services();
   totals.set_step(rollout.head.rollout().step());
   totals.set_started_ms(started_ms_);
   totals.set_answer(rollout.RolloutProgress().question());
@@ -200,7 +201,14 @@ void RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
   facts.has_fresh_counts = facts.has_fresh_counts && reaches_members;
   facts.may_lack_clients = now - led.missed_member_at < config_limits::kTakenForLost;
   facts.unreachable_groups = UnreachableGroups(catalog_, rollout);
-  facts.has_overdue_instances = sources_.has_overdue && sources_.has_overdue(rollout.guard);
+  const auto check_heartbeats = [&](const WatchedService& name) {
+    if (!name.service.empty() && sources_.has_overdue && sources_.has_overdue(name))
+      facts.has_overdue_instances = true;
+  };
+  for (const internal::ConfigTotals* said : facts.totals) {
+    for (const auto& found : said->services()) check_heartbeats({found.service_namespace(), found.service()});
+  }
+  check_heartbeats(ServiceOf(rollout.guard));
   facts.metrics = GatherMetrics(rollout, led);
   // `min_applied_percent` is judged once in a step. It waits for clients that have just left, which may come
   // back.

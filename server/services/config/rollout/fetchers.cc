@@ -81,7 +81,7 @@ const RolloutFetchers::Service& RolloutFetchers::Read(const v1::RolloutGuard& gu
   if (!is_new && now - service.read_at < max_age) return service;
   service = {{}, now};
   if (guard.service().empty() || !visit_instances_) return service;
-  visit_instances_(guard,
+  visit_instances_(ServiceOf(guard),
                    [&service](const std::string& id, const std::string& host, const InstanceHealth& health) {
                      boost::system::error_code is_a_name;
                      const auto address = boost::asio::ip::make_address(host, is_a_name);
@@ -131,9 +131,9 @@ bool RolloutFetchers::IsStarting(const ConfigNamespace& rollout, const ConfigIde
   return !rollout.guard.service().empty() && Read(rollout.guard, kServiceIsFresh).At(client) == nullptr;
 }
 
-bool RolloutFetchers::HasInstances(const v1::RolloutGuard& guard) const {
+bool RolloutFetchers::HasInstances(const WatchedService& service) const {
   bool has_any = false;
-  if (visit_instances_) visit_instances_(guard, [&has_any](const auto&...) { has_any = true; });
+  if (visit_instances_) visit_instances_(service, [&has_any](const auto&...) { has_any = true; });
   return has_any;
 }
 

@@ -25,7 +25,7 @@ class RolloutFetchers {
   const RecentFetches& recent() const { return recent_; }
   // True if the guard could judge this address, but no instance lives there yet.
   bool IsStarting(const ConfigNamespace& rollout, const ConfigIdentity& client);
-  bool HasInstances(const v1::RolloutGuard& guard) const;
+  bool HasInstances(const WatchedService& service) const;
   // Lists the fetchers in `totals`. Those that this member judges are appended to `clients`, which has the
   // watches. They are valid until the next call of this object.
   void Count(const ConfigNamespace& rollout, std::vector<RolloutClient>& clients,

@@ -43,7 +43,8 @@ void ImplyLimits(v1::RolloutGuard* guard) {
   guard->clear_lost_limit_is_implied();
   guard->clear_unhealthy_limit_is_implied();
   if (!guard->has_max_rejected() && !guard->has_max_rejected_percent()) guard->set_max_rejected(0);
-  if (!guard->service().empty()) ImplyLimitOnHealth(guard);
+  guard->clear_finds_services();
+  guard->service().empty() ? guard->set_finds_services(true) : ImplyLimitOnHealth(guard);
   if (guard->has_max_lost() || guard->has_max_lost_percent()) return;
   guard->set_max_lost_percent(kImpliedPercent);
   guard->set_lost_limit_is_implied(true);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
@@ -123,6 +124,9 @@ class RolloutRuns::Tally {
     AddShare(rollout_, client, run, state_.began_at, now_, counts);
     if (client.is_selected && !rollout_.selection->SelectsAll(step_) && HasRoom(canaries_, kCanariesShown))
       canaries_.emplace_back(client.name_space, client.identity.id);
+    if (const WatchedService& at = record.found.first;
+        !at.service.empty() && HasRoom(services_, kCanariesShown))
+      services_.emplace(client.name_space, at.name_space, at.service);
     if (run.was_unhealthy_before && HasRoom(totals_.unhealthy_before(), kGoneNamed))
       totals_.add_unhealthy_before(client.run);
     if (!rejects) return CountCanary(record, run, !rollout_.judges_crashes && sum_.IsLost(client.client));
@@ -192,7 +196,7 @@ class RolloutRuns::Tally {
   // A fetcher has ended if its instance has expired or gone. Otherwise another member judges it now, or it
   // watches.
   void EndFetcher(Client& record, RolloutRun& run) {
-    const std::optional<InstanceHealth> instance = owner_.InstanceOf(rollout_.guard, record.id);
+    const std::optional<InstanceHealth> instance = owner_.HealthAt(record.found);
     if (instance.has_value() && !instance->is_silent) return;
     const bool has_died = instance.has_value() || (run.health == RolloutRun::Health::kUnhealthy &&
                                                    now_ - run.health_since > kShortFailure);
@@ -236,8 +240,8 @@ class RolloutRuns::Tally {
 
   void CountInstance(Client& record) {
     Client::Instance& known = record.instance;
-    if (!known.was_healthy || !instance_ids_.insert(record.id).second) return;
-    const std::optional<InstanceHealth> health = owner_.InstanceOf(rollout_.guard, record.id);
+    if (!known.was_healthy || !instance_ids_.emplace(record.found.first.service, record.id).second) return;
+    const std::optional<InstanceHealth> health = owner_.HealthAt(record.found);
     // A successor with the same id may begin as critical, as Consul's instances do.
     if (!health.has_value() || health->create_revision != known.revision) return known.revision.reset();
     totals_.set_instances(totals_.instances() + 1);
@@ -277,6 +281,11 @@ class RolloutRuns::Tally {
 
   void ListNamespaces() {
     ListCanaries();
+    for (const auto& names : services_) {
+      v1::RolloutService& shown = *totals_.add_services();
+      std::tie(*shown.mutable_namespace_(), *shown.mutable_service_namespace(), *shown.mutable_service()) =
+          names;
+    }
     totals_.set_names_seen(rollout_.canaries.serial());
     totals_.set_was_applied(state_.was_applied);
     for (const auto& [group, dead] : state_.dead_fetchers) GroupOf(group).set_dead_fetchers(dead);
@@ -304,10 +313,11 @@ class RolloutRuns::Tally {
   const uint32_t step_ = rollout_.head.rollout().step();
   const storage::RolloutSum sum_ = rollout_.RolloutTotals();
   std::set<uint64_t> missed_, returned_, elsewhere_, lost_selected_, unhealthy_before_;
-  absl::flat_hash_set<std::string> instance_ids_;
+  absl::flat_hash_set<std::pair<std::string, std::string>> instance_ids_;  // with their service
   std::vector<std::pair<std::string, std::string>> canaries_;
-  std::map<std::string, std::string> rejections_;  // by key
-  std::map<uint64_t, uint32_t> starts_;            // by group, at all members
+  std::set<std::tuple<std::string, std::string, std::string>> services_;  // as in RolloutService
+  std::map<std::string, std::string> rejections_;                         // by key
+  std::map<uint64_t, uint32_t> starts_;                                   // by group, at all members
   std::map<uint64_t, internal::ConfigRunCounts> groups_;
   std::map<uint64_t, bool> had_canary_;  // by group, as the leader has stored it
 };
@@ -321,7 +331,8 @@ internal::ConfigRunCounts RolloutRuns::CountAlone(const ConfigNamespace& rollout
                                                   const RolloutClient& client) {
   Rollout& state = Of(rollout);
   RolloutRun run{client.opened_at, client.is_start, !client.is_start, client.only_fetches};
-  run.Observe(rollout, client, InstanceOf(rollout.guard, client.instance_id), loop_.Now());
+  InstanceName found;
+  run.Observe(rollout, client, InstanceOf(rollout, client, found), loop_.Now());
   internal::ConfigRunCounts counts;
   counts.set_group(ConfigGroupHash(client.name_space));
   run.Count(rollout.span_s(), loop_.Now(), /*is_forgiven=*/false, counts);
@@ -351,7 +362,7 @@ std::pair<RolloutRuns::Client&, RolloutRun&> RolloutRuns::Follow(const ConfigNam
                                                             client.only_fetches})
                         .first->second;
   run.resumes_from_before = client.resumes_from != 0 && client.resumes_from < rollout.head.rollout().id();
-  const std::optional<InstanceHealth> health = InstanceOf(rollout.guard, client.instance_id);
+  const std::optional<InstanceHealth> health = InstanceOf(rollout, client, record.found);
   run.Observe(rollout, client, health, now);
   state.had_clients = state.had_clients || client.is_selected ||
                       rollout.selection->ShareOf(rollout.head.rollout().step(), client.identity) > 0;
@@ -452,9 +463,23 @@ void RolloutRuns::ForgetEnded(const ConfigCatalog& catalog) {
   });
 }
 
-std::optional<InstanceHealth> RolloutRuns::InstanceOf(const v1::RolloutGuard& guard,
-                                                      std::string_view id) const {
-  return guard.service().empty() || !find_instance_ ? std::nullopt : find_instance_(guard, id);
+std::optional<InstanceHealth> RolloutRuns::HealthAt(const InstanceName& name) const {
+  return name.first.service.empty() || !find_instance_ ? std::nullopt
+                                                       : find_instance_(name.first, name.second);
+}
+
+std::optional<InstanceHealth> RolloutRuns::InstanceOf(const ConfigNamespace& rollout,
+                                                      const RolloutClient& client,
+                                                      InstanceName& found) const {
+  // A fetcher's address can pass to another instance.
+  if (const auto health = client.only_fetches ? std::nullopt : HealthAt(found)) return health;
+  for (InstanceName& name : InstanceNamesOf(rollout.guard, client)) {
+    const std::optional<InstanceHealth> health = HealthAt(name);
+    if (!health.has_value()) continue;
+    found = std::move(name);
+    return health;
+  }
+  return std::nullopt;
 }
 
 std::optional<absl::Duration> RolloutRuns::LastSeen(const ConfigNamespace& rollout, uint64_t client) {

@@ -19,6 +19,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "server/loop/ports.h"
+#include "server/services/config/rollout/instance_search.h"
 #include "server/services/config/rollout/run.h"
 
 namespace cairn::server {
@@ -42,7 +43,6 @@ class RolloutRuns final : public RolloutObserver {
              internal::ConfigTotals& totals);
   // Returns the counts of a client that gets no record.
   internal::ConfigRunCounts CountAlone(const ConfigNamespace& rollout, const RolloutClient& client);
-  std::optional<InstanceHealth> InstanceOf(const v1::RolloutGuard& guard, std::string_view id) const;
   // Returns when the member last saw that client with the target.
   std::optional<absl::Duration> LastSeen(const ConfigNamespace& rollout, uint64_t client);
 
@@ -55,7 +55,8 @@ class RolloutRuns final : public RolloutObserver {
     }
 
     std::map<uint64_t, RolloutRun> runs;
-    std::string id;  // of its instance
+    std::string id;      // as in RolloutClient::instance_id
+    InstanceName found;  // where its instance was last
     uint64_t group = 0, counted = 0;
     bool may_be_named = false;  // A reader of the rollout may have no right on a child.
     std::optional<absl::Duration> had_target_at;
@@ -82,6 +83,10 @@ class RolloutRuns final : public RolloutObserver {
   };
   class Tally;
 
+  std::optional<InstanceHealth> HealthAt(const InstanceName& name) const;
+  // Sets `found` if the client has an instance.
+  std::optional<InstanceHealth> InstanceOf(const ConfigNamespace& rollout, const RolloutClient& client,
+                                           InstanceName& found) const;
   Rollout& Of(const ConfigNamespace& rollout);
   std::pair<Client&, RolloutRun&> Follow(const ConfigNamespace& rollout, const RolloutClient& client);
 

@@ -144,7 +144,7 @@ class ClientJudge {
               "no client with an id follows the namespace, or the step selects none"};
     }
     if (facts_.has_overdue_instances)
-      return {RolloutVerdict::kLacksProof, "heartbeats of " + guard_.service() + " are overdue"};
+      return {RolloutVerdict::kLacksProof, "heartbeats of the clients' instances are overdue"};
     if (std::string unseen = groups_.fetchers.MissingEvidence(
             all_.canaries() - std::min(all_.needing_restart(), groups_.fetchers.Awaited()));
         !unseen.empty())

@@ -8,11 +8,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/message_text.h"
+#include "google/protobuf/util/message_differencer.h"
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/lineage.h"
 #include "server/services/config/names.h"
 #include "server/services/config/release_check.h"
+#include "server/services/config/rollout/stored_guard.h"
 #include "server/services/config/service/rebase.h"
 #include "server/services/config/service/shown.h"
 #include "server/services/config/service/stored_drafts.h"
@@ -23,6 +25,7 @@
 
 namespace cairn::server {
 
+using google::protobuf::util::MessageDifferencer;
 using internal::ConfigCommand;
 using storage::Revision;
 
@@ -63,6 +66,7 @@ void Drafts::EditDraft(const Caller& caller, v1::EditDraftRequest request, Done<
   absl::Status status = store_.CheckServing(request.namespace_());
   if (status.ok()) status = CheckDraftName(request.draft());
   if (status.ok()) status = CheckConfigEdit(request.edit());
+  if (status.ok()) status = CheckGuardOfEdit(request.edit());
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (!status.ok()) return done(status);
   // Whether an item is a secret must be decided before its value reaches the log, so the member catches up.
@@ -167,6 +171,10 @@ absl::Status Drafts::CheckDraftedChanges(DraftChange* change) {
       draft.mod_revision.value() > request.seen().draft_revision() &&
       edit.parents().SerializeAsString() != draft.record.parents().SerializeAsString())
     replaced.emplace_back("the parents");
+  if (edit.has_guard() && draft.record.has_guard() &&
+      draft.mod_revision.value() > request.seen().draft_revision() &&
+      !MessageDifferencer::Equals(edit.guard(), ParseGuard(draft.record.guard())))
+    replaced.emplace_back("the guard");
   if (!replaced_keys.empty()) replaced.push_back(KeysInMessage(replaced_keys));
 
   const std::string what = absl::StrCat("an earlier edit of ", absl::StrJoin(replaced, " and "),
@@ -190,11 +198,14 @@ void Drafts::ProposeEdit(const Caller& caller, DraftChange change, Done<v1::Edit
   edit->mutable_edit()->Swap(change.request.mutable_edit());
   edit->set_author(rights_.AuthorOf(caller, change.request.author()));
   edit->set_restart(change.request.restart());
+  if (edit->edit().has_guard()) edit->set_guard(StoredGuard(edit->edit().guard()));
+  edit->mutable_edit()->clear_guard();
   if (!change.is_rebase || change.rebased_editors.has_value()) {
     // The command carries the editors of a rebased draft, because somebody may restart that draft meanwhile.
     if (change.rebased_editors.has_value()) *edit->mutable_editors() = *change.rebased_editors;
     edit->set_keeps_editors(change.is_rebase);
-    const bool is_editor = change.is_rebase ? change.decides_conflict : edit->edit().ByteSizeLong() > 0;
+    const bool is_editor =
+        change.is_rebase ? change.decides_conflict : edit->has_guard() || edit->edit().ByteSizeLong() > 0;
     if (absl::Status status = protections_.NameEditor(caller, command.namespace_(), is_editor, edit);
         !status.ok())
       return done(status);
@@ -271,18 +282,21 @@ void Drafts::RestartDraft(const Caller& caller, DraftChange change, const v1::Ge
   again.request.set_author(change.request.author());
   ProposeEdit(caller, std::move(change),
               [this, caller, again = std::move(again), read = store_.kernel().store().revision(),
-               read_parents = found.edit().parents().SerializeAsString(),
+               read_parents = found.edit().parents().SerializeAsString(), read_guard = found.edit().guard(),
                done = std::move(done)](absl::StatusOr<v1::EditDraftResponse> restarted) mutable {
                 if (!restarted.ok()) return done(restarted.status());
                 const v1::ConfigDraft draft = restarted->draft();
                 auto add_missed = [this, alive = store_.token(), caller, again = std::move(again),
-                                   read_parents = std::move(read_parents), response = *std::move(restarted),
+                                   read_parents = std::move(read_parents), read_guard = std::move(read_guard),
+                                   response = *std::move(restarted),
                                    done = std::move(done)](std::optional<v1::ConfigEdit> missed) mutable {
                   if (!alive) return;
                   if (!missed.has_value() || response.draft().base() != again.checked_release)
                     response.add_warnings(kSimultaneousChange);
                   if (missed.has_value() && missed->parents().SerializeAsString() == read_parents)
                     missed->clear_parents();
+                  if (missed.has_value() && MessageDifferencer::Equals(missed->guard(), read_guard))
+                    missed->clear_guard();
                   if (!missed.has_value() || missed->ByteSizeLong() == 0) return done(std::move(response));
                   again.warnings.assign(response.warnings().begin(), response.warnings().end());
                   *again.request.mutable_edit() = *std::move(missed);
@@ -411,6 +425,9 @@ void Drafts::ReadDraft(const Caller& caller, internal::Right right, v1::GetDraft
         const internal::ConfigDraftRecord& record = found->second.record;
         response.mutable_edit()->set_clear(record.clear());
         if (record.has_parents()) *response.mutable_edit()->mutable_parents() = record.parents();
+        if (record.has_guard()) *response.mutable_edit()->mutable_guard() = ParseGuard(record.guard());
+        if (!name_space->head.guard().empty())
+          *response.mutable_guard() = ParseGuard(name_space->head.guard());
         const std::string prefix = storage::ConfigDraftItemKey(name_space->name, draft, {});
         const storage::ScanScope scope = {.space = storage::Space::kSystem, .prefix = prefix};
         store_.records().Read(
@@ -458,36 +475,38 @@ void Drafts::Diff(const Caller& caller, const v1::DiffReleasesRequest& request,
   draft.set_namespace_(request.namespace_());
   draft.set_draft(request.draft());
   *draft.mutable_read() = request.read();
-  ReadDraft(caller, internal::CONFIG_DRAFT, std::move(draft),
-            [this, caller, mode = SecretModeOf(request),
-             done = std::move(done)](absl::StatusOr<v1::GetDraftResponse> found) mutable {
-              if (!found.ok()) return done(found.status());
-              const std::string& name = found->draft().namespace_();
-              const uint64_t base = found->draft().base();
-              const auto content = base == 0 ? nullptr : store_.releases().WithSchema({name, base});
-              if (base != 0 && content == nullptr) return done(store_.WhyMissing(name, base));
-              v1::DiffReleasesResponse response;
-              *response.mutable_header() = found->header();
-              response.mutable_diff()->set_from(base);
-              const Candidate before = CandidateOf(content.get());
-              const Candidate after = Edited(before, found->edit());
-              if (found->edit().has_parents()) {
-                if (absl::Status status = rights_.CheckNewParents(caller, name, after.parents); !status.ok())
-                  return done(status);
-              }
-              AddDifference(before, after, response.mutable_diff());
-              const auto has_right = [&](internal::Right right, const std::string& on) {
-                return store_.kernel().Allows(caller, storage::Need::Config(right, on));
-              };
-              if (base == store_.catalog().HeadOf(name).current()) {
-                AddInheritedDifference({store_.catalog(), store_.releases()}, name, after, has_right,
-                                       response.mutable_diff());
-              }
-              if (absl::Status status = secrets_.Show(caller, mode, name, response.mutable_diff());
-                  !status.ok())
-                return done(status);
-              done(std::move(response));
-            });
+  ReadDraft(
+      caller, internal::CONFIG_DRAFT, std::move(draft),
+      [this, caller, mode = SecretModeOf(request),
+       done = std::move(done)](absl::StatusOr<v1::GetDraftResponse> found) mutable {
+        if (!found.ok()) return done(found.status());
+        const std::string& name = found->draft().namespace_();
+        const uint64_t base = found->draft().base();
+        const auto content = base == 0 ? nullptr : store_.releases().WithSchema({name, base});
+        if (base != 0 && content == nullptr) return done(store_.WhyMissing(name, base));
+        v1::DiffReleasesResponse response;
+        *response.mutable_header() = found->header();
+        response.mutable_diff()->set_from(base);
+        const Candidate before = CandidateOf(content.get());
+        const Candidate after = Edited(before, found->edit());
+        if (found->edit().has_parents()) {
+          if (absl::Status status = rights_.CheckNewParents(caller, name, after.parents); !status.ok())
+            return done(status);
+        }
+        AddDifference(before, after, response.mutable_diff());
+        if (found->edit().has_guard() && !MessageDifferencer::Equals(found->edit().guard(), found->guard()))
+          response.mutable_diff()->set_guard_changed(true);
+        const auto has_right = [&](internal::Right right, const std::string& on) {
+          return store_.kernel().Allows(caller, storage::Need::Config(right, on));
+        };
+        if (base == store_.catalog().HeadOf(name).current()) {
+          AddInheritedDifference({store_.catalog(), store_.releases()}, name, after, has_right,
+                                 response.mutable_diff());
+        }
+        if (absl::Status status = secrets_.Show(caller, mode, name, response.mutable_diff()); !status.ok())
+          return done(status);
+        done(std::move(response));
+      });
 }
 
 }  // namespace cairn::server

@@ -42,6 +42,8 @@ std::string ActionOfEmergency(const internal::ConfigEmergency& emergency) {
       return absl::StrCat("published release ", emergency.release(), " of");
     case internal::ConfigEmergency::PROMOTION:
       return absl::StrCat("promoted release ", emergency.release(), " of");
+    case internal::ConfigEmergency::GUARD:
+      return "changed the guard of";
     case internal::ConfigEmergency::DELETION:
       return "deleted";
     default:
@@ -177,7 +179,8 @@ void Protections::ListWaitingDrafts(const Caller& caller, const v1::ListWaitingD
       };
       if (std::ranges::none_of(facts.covers, [](const Cover& cover) { return cover.protection->review(); }) ||
           !may(internal::CONFIG_DRAFT) || !may(internal::CONFIG_PUBLISH) ||
-          (DemandsOf(facts).min_bake_s() > 0 && !may(internal::CONFIG_ROLLOUT)))
+          ((DemandsOf(facts).min_bake_s() > 0 || !name_space.head.guard().empty()) &&
+           !may(internal::CONFIG_ROLLOUT)))
         continue;
       for (const auto& [name, draft] : name_space.drafts) {
         const internal::ConfigEditors& editors = draft.record.editors();

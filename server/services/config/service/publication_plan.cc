@@ -7,10 +7,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/message_text.h"
+#include "common/names/names.h"
 #include "common/refused_part.h"
 #include "server/services/config/mistakes.h"
 #include "server/services/config/names.h"
 #include "server/services/config/release_check.h"
+#include "server/services/config/rollout/stored_guard.h"
 #include "server/services/config/service/rollback_secrets.h"
 #include "server/services/config/validation.h"
 #include "server/services/config/warnings.h"
@@ -33,7 +35,8 @@ struct Planner : PlanSources {
 
   bool NeedsFreshState() const {
     const v1::ConfigEdit& edit = *wish.edit;
-    if (wish.dry_run || wish.command.has_draft() || wish.command.has_restore()) return true;
+    if (wish.dry_run || wish.command.has_draft() || wish.command.has_restore() || edit.has_guard())
+      return true;
     if (!store.feed().ready() || !store.CheckServing().ok()) return true;
     // A secret must be encrypted before it reaches the log, so the member must know which keys are secrets.
     if (HasUnmarkedItems(edit) || SetsSecrets(edit)) return true;
@@ -44,7 +47,22 @@ struct Planner : PlanSources {
     return rights.IsAuthOn() && !rights.NewParents(name, {parents.begin(), parents.end()}).empty();
   }
 
-  absl::Status CheckRight() { return rights.CheckRight(wish.caller, wish.right, name); }
+  bool SetsOnlyGuard() const {
+    const v1::ConfigEdit& edit = *wish.edit;
+    return edit.has_guard() && edit.set().empty() && edit.remove().empty() && !edit.clear() &&
+           !edit.has_parents() && !edit.has_schema() && !wish.command.has_draft() &&
+           !wish.command.abort_rollout() && !wish.rollout.has_value();
+  }
+
+  absl::Status CheckRight() {
+    absl::Status status = rights.CheckRight(wish.caller, wish.right, name);
+    // Later rollouts need no right on the service that a guard names, so its author does.
+    const v1::RolloutGuard& guard = wish.edit->guard().plan().guard();
+    if (!status.ok() || guard.service().empty()) return status;
+    return store.kernel().Check(
+        wish.caller, storage::Need::Service(internal::SERVICE_READ,
+                                            NamespaceOrDefault(guard.service_namespace()), guard.service()));
+  }
 
   absl::Status CheckDraftRevision() {
     const int64_t reviewed = wish.command.draft_revision();
@@ -69,7 +87,8 @@ struct Planner : PlanSources {
   }
 
   absl::Status CheckNoRolloutRuns() {
-    if (!storage::RolloutRuns(plan.head) || wish.command.abort_rollout()) return absl::OkStatus();
+    if (!storage::RolloutRuns(plan.head) || wish.command.abort_rollout() || SetsOnlyGuard())
+      return absl::OkStatus();
     const internal::ConfigRolloutRecord& rollout = plan.head.rollout();
     return absl::FailedPreconditionError(absl::StrCat(
         name, ": rollout ", rollout.id(), " of release ", rollout.target(), ", begun by ",
@@ -96,19 +115,21 @@ struct Planner : PlanSources {
                            .draft = wish.command.draft(),
                            .reviewed_revision = wish.command.draft_revision(),
                            .restores = wish.command.restore(),
-                           .bake_s = wish.bake_s,
-                           .is_repair = wish.is_repair};
+                           .bake_s = wish.rollout.has_value() ? wish.rollout->bake_s() : 0,
+                           .is_repair = wish.rollout.has_value() && wish.rollout->repair()};
     internal::ConfigClearance more;
     if (!facts.covers.empty()) {
       if (wish.has_clients.value_or(false)) facts.is_unread_and_new = false;
       more.set_had_readers(plan.head.current() == 0 && !facts.is_unread_and_new);
       protections.JudgeNewParents(facts, plan.before, plan.after, &change, &more);
+      CompareGuards(&change);
       change.editors = protections.EditorsOf(name, change.draft);
       protections.CompareWithHistory(wish.caller, name, plan.before, plan.after, &change);
       Warn(plan, protections.WarnOfNewParents(facts, plan.after));
     }
     // A drafter's dry run, as for a pull request, cannot know who will publish.
-    if (wish.right == internal::CONFIG_DRAFT && !change.keeps_values && DemandsOf(facts).review()) {
+    if (wish.right == internal::CONFIG_DRAFT && (!change.keeps_values || change.weakens_guard) &&
+        DemandsOf(facts).review()) {
       Warn(plan, {"it is protected, so only a second person or a pipeline's user can release this"});
       facts.has_logins = false;
     }
@@ -279,6 +300,16 @@ struct Planner : PlanSources {
     });
   }
 
+  void CompareGuards(ProtectedChange* change) const {
+    const v1::ConfigGuard before = ParseGuard(plan.head.guard());
+    const v1::ConfigGuard& after = wish.edit->has_guard() ? wish.edit->guard() : before;
+    const v1::RolloutPlan guarded = PlanOfGuard(after);
+    // Without a guard, a release needs no rollout.
+    change->weakens_guard = (before.has_plan() && !after.has_plan()) || Weakens(guarded, PlanOfGuard(before));
+    if (after.plan().bake_s() > 0 || !after.plan().steps().empty()) change->guard_bake_s = guarded.bake_s();
+    change->evades_guard = after.has_plan() && (!wish.rollout.has_value() || Weakens(*wish.rollout, guarded));
+  }
+
   // False during the upgrade from the previous release.
   bool HasSafeChoices() const { return store.kernel().store().level() >= storage::Level::kSafeChoices; }
 
@@ -313,6 +344,8 @@ struct Planner : PlanSources {
 
   absl::Status ComposeEdit() {
     plan.edit = *wish.edit;
+    if (plan.edit.has_guard()) plan.command.set_guard(StoredGuard(plan.edit.guard()));
+    plan.edit.clear_guard();
     // A draft's secrets are marked and encrypted already.
     if (!wish.command.has_draft()) {
       const auto of_marks = marks.Mark(name, "", &plan.edit);
@@ -452,6 +485,9 @@ PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& w
       Planner::CheckRulesOfLog,  // Parents exist and form no cycle. Outside dry runs, the log checks it.
       Planner::CheckProtectionOfDryRun,
   };
+  // The current release stays, also if it was forced past its schema.
+  if (planner.SetsOnlyGuard())
+    plan->last_checks = {Planner::CheckRulesOfLog, Planner::CheckProtectionOfDryRun};
   return plan;
 }
 

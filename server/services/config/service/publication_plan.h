@@ -29,9 +29,8 @@ struct PublicationWish {
   std::shared_ptr<const v1::ConfigEdit> edit =
       std::make_shared<v1::ConfigEdit>();  // of the call or the draft
   enum class Secrets : uint8_t { kUndecided, kKeep, kRestore };
-  Secrets secrets = Secrets::kUndecided;  // of a rollback
-  uint32_t bake_s = 0;                    // of the rollout in `command`
-  bool is_repair = false;                 // the same
+  Secrets secrets = Secrets::kUndecided;   // of a rollback
+  std::optional<v1::RolloutPlan> rollout;  // the plan of `command`, before the member completed it
   std::string emergency;
   bool force = false;
   bool dry_run = false;

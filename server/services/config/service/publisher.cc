@@ -8,6 +8,7 @@
 #include "server/services/config/metrics/terms.h"
 #include "server/services/config/names.h"
 #include "server/services/config/rollout/plan.h"
+#include "server/services/config/rollout/stored_guard.h"
 #include "server/services/config/service/shown.h"
 #include "storage/tables/config/config_rules.h"
 
@@ -33,6 +34,7 @@ struct Publisher::Call : PublicationWish {
     proposed.set_namespace_(name);
     *proposed.mutable_publish() = command;
     proposed.mutable_publish()->set_forced(plan != nullptr && plan->command.forced());
+    if (edit->has_guard()) proposed.mutable_publish()->set_guard("");
     if (plan != nullptr) *proposed.mutable_clearance() = plan->clearance;
     std::vector<storage::OwnedNeed> needs;
     if (right == internal::CONFIG_DRAFT) {
@@ -40,7 +42,7 @@ struct Publisher::Call : PublicationWish {
     } else {
       storage::NeedsOf(proposed, [&needs](const storage::Need& need) { needs.emplace_back(need); });
     }
-    if (const v1::RolloutGuard& guard = rollout.guard(); !guard.service().empty() && !service_was_found) {
+    if (const v1::RolloutGuard& guard = asked.guard(); !guard.service().empty()) {
       needs.emplace_back(storage::Need::Service(
           internal::SERVICE_READ, NamespaceOrDefault(guard.service_namespace()), guard.service()));
     }
@@ -57,8 +59,8 @@ struct Publisher::Call : PublicationWish {
   Publisher& publisher;
   const Lifetime::Token alive;  // of `publisher`
   Done<v1::PublishResponse> done;
-  v1::RolloutPlan rollout;
-  bool service_was_found = false;  // The caller has not named the guard's service.
+  v1::RolloutPlan asked;  // as in the request
+  RolloutCensus census;   // Its plan is the complete one.
   std::vector<std::string> rollout_warnings;
   SecretMode secret_mode = SecretMode::kValues;  // for the difference of a dry run
   bool holds_queue = false;
@@ -78,18 +80,16 @@ absl::Status Publisher::Describe(const Caller& caller, const Request& request, C
   call->serves_spring = serves_spring_;
   call->dry_run = request.dry_run();
   call->secret_mode = SecretModeOf(request);
-  call->rollout = request.rollout();
+  call->asked = request.rollout();
   call->emergency = request.emergency();
   absl::Status status = store_.CheckServing(call->name);
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (status.ok()) status = CheckConfigText("comment", request.comment(), config_limits::kCommentBytes);
   if (status.ok()) status = CheckEmergencyReason(request.has_emergency(), request.emergency());
-  if (status.ok() && request.has_rollout()) status = CompletePlan(&call->rollout);
   call->command.set_author(request.author());
   call->command.set_comment(request.comment());
   call->command.set_abort_rollout(request.abort_rollout());
-  call->command.set_plan(call->rollout.SerializeAsString());
-  call->command.set_steps(static_cast<uint32_t>(call->rollout.steps_size()));
+  call->command.set_steps(request.has_rollout() ? 1 : 0);  // for Needs(), until the plan is complete
   return status;
 }
 
@@ -100,6 +100,7 @@ void Publisher::Publish(const Caller& caller, v1::PublishRequest request, Done<v
   if (status.ok() && request.draft().empty() != request.has_edit())
     status = absl::InvalidArgumentError("publish either a draft or an edit: name one of them");
   if (status.ok()) status = CheckConfigEdit(request.edit());
+  if (status.ok()) status = CheckGuardOfEdit(request.edit());
   if (!status.ok()) return done(Refusing(kWholeRelease, status));
   call->done = std::move(done);
   if (!request.draft().empty()) {
@@ -147,40 +148,32 @@ Config::Checked Publisher::Then(const CallPtr& call, void (Publisher::*next)(con
 
 void Publisher::Authorize(const CallPtr& call) {
   rights_.Authorize(call->caller, call->Needs(), call->edit->ByteSizeLong(),
-                    Then(call, &Publisher::FindService));
+                    Then(call, call->command.steps() == 0 ? &Publisher::Enqueue : &Publisher::CatchUp));
 }
 
-void Publisher::FindService(const CallPtr& call) {
-  if (call->rollout.bake_s() == 0 || !call->rollout.guard().service().empty()) return CheckRolloutPlan(call);
-  rollouts_.survey().FindService(
-      call->name, [call, next = Then(call, &Publisher::CheckRolloutPlan)](const FoundService& found) mutable {
-        if (!found.warning.empty()) call->rollout_warnings.push_back(found.warning);
-        call->service_was_found = !found.service.empty();
-        if (call->service_was_found) {
-          v1::RolloutGuard* guard = call->rollout.mutable_guard();
-          guard->set_service_namespace(found.name_space);
-          guard->set_service(found.service);
-          ImplyLimitOnHealth(guard);
-        }
-        next(absl::OkStatus());
-      });
-}
-
-void Publisher::CheckRolloutPlan(const CallPtr& call) {
-  rollouts_.survey().CheckPlan(
-      call->name, call->rollout, call->service_was_found,
-      [call, can_store = store_.kernel().store().level() >= storage::Level::kSafeChoices,
-       next = Then(call, &Publisher::TryMetrics)](const absl::StatusOr<RolloutCensus>& census) mutable {
-        if (!census.ok()) return next(census.status());
-        if (!census->warning.empty()) call->rollout_warnings.push_back(census->warning);
-        if (can_store)
-          call->command.mutable_namespaces()->Assign(census->namespaces.begin(), census->namespaces.end());
+void Publisher::PlanRollout(const CallPtr& call) {
+  const v1::ConfigGuard guard =
+      call->edit->has_guard() ? call->edit->guard() : ParseGuard(store_.catalog().HeadOf(call->name).guard());
+  v1::RolloutPlan plan = call->rollout.emplace(PlanOfGuard(
+      guard, call->asked, DemandsOf(protections_.FactsFor(call->caller, call->name)).min_bake_s()));
+  if (absl::Status status = CompletePlan(&plan); !status.ok()) return call->Answer(status);
+  rollouts_.survey().Ask(
+      call->name, plan,
+      [call, can_store_sizes = store_.kernel().store().level() >= storage::Level::kSafeChoices,
+       next = Then(call, &Publisher::TryMetrics)](absl::StatusOr<RolloutCensus> counted) mutable {
+        if (!counted.ok()) return next(counted.status());
+        const RolloutCensus& census = call->census = *std::move(counted);
+        if (!census.warning.empty()) call->rollout_warnings.push_back(census.warning);
+        call->command.set_plan(census.plan.SerializeAsString());
+        call->command.set_steps(static_cast<uint32_t>(census.plan.steps_size()));
+        if (can_store_sizes)
+          call->command.mutable_namespaces()->Assign(census.namespaces.begin(), census.namespaces.end());
         next(absl::OkStatus());
       });
 }
 
 void Publisher::TryMetrics(const CallPtr& call) {
-  if (call->rollout.guard().metrics().empty()) return Enqueue(call);
+  if (call->census.plan.guard().metrics().empty()) return Enqueue(call);
   // A query can read any number of Prometheus, so a drafter's dry run must not run it.
   if (!store_.kernel().Allows(call->caller, storage::Need::Config(internal::CONFIG_ROLLOUT, call->name))) {
     call->rollout_warnings.emplace_back(
@@ -188,9 +181,10 @@ void Publisher::TryMetrics(const CallPtr& call) {
     return Enqueue(call);
   }
   metrics_.Try(
-      call->rollout.guard(), [call, next = Then(call, &Publisher::Enqueue)](const auto& values) mutable {
+      call->census.plan.guard(), [call, next = Then(call, &Publisher::Enqueue)](const auto& values) mutable {
         if (!values.ok()) return next(values.status());
-        const absl::StatusOr<std::vector<std::string>> warnings = JudgeFirstValues(call->rollout, *values);
+        const absl::StatusOr<std::vector<std::string>> warnings =
+            JudgeFirstValues(call->census.plan, *values);
         if (warnings.ok())
           call->rollout_warnings.insert(call->rollout_warnings.end(), warnings->begin(), warnings->end());
         next(warnings.status());
@@ -198,9 +192,6 @@ void Publisher::TryMetrics(const CallPtr& call) {
 }
 
 void Publisher::Enqueue(const CallPtr& call) {
-  call->command.set_plan(call->rollout.SerializeAsString());
-  call->bake_s = call->rollout.bake_s();
-  call->is_repair = call->rollout.repair();
   // Only a publication on top of whatever is current waits for the others.
   if (call->base.has_value() || call->command.has_draft() || call->dry_run) return Plan(call);
   queue_.Enter(call->name, [this, call](const absl::Status& status) {
@@ -225,7 +216,8 @@ void Publisher::Plan(const CallPtr& call) {
 
 void Publisher::CatchUp(const CallPtr& call) {
   call->caught_up = true;
-  Checked plan = Then(call, &Publisher::Plan);
+  const bool lacks_rollout = call->command.steps() > 0 && !call->rollout.has_value();
+  Checked plan = Then(call, lacks_rollout ? &Publisher::PlanRollout : &Publisher::Plan);
   if (!call->command.has_draft())
     return store_.Barrier(call->caller, {},
                           [plan = std::move(plan)](const auto& header) mutable { plan(header.status()); });
@@ -294,7 +286,8 @@ void Publisher::Propose(const CallPtr& call) {
         v1::PublishResponse response = ResponseFor(*call, *result);
         *response.mutable_header() = store_.Header(revision);
         if (!call->command.plan().empty() && !result->unchanged())
-          *response.mutable_rollout() = rollouts_.Shown(call->name, result->head(), call->caller);
+          *response.mutable_rollout() = rollouts_.Shown(call->name, result->head(), call->caller,
+                                                        /*reveal_reasons=*/false, &call->census);
         call->Answer(std::move(response));
       });
 }

@@ -49,12 +49,11 @@ class Publisher : public ServicePart {
 
   // The stages, in their order.
   void Authorize(const CallPtr& call);
-  void FindService(const CallPtr& call);
-  void CheckRolloutPlan(const CallPtr& call);
+  void PlanRollout(const CallPtr& call);
   void TryMetrics(const CallPtr& call);
   void Enqueue(const CallPtr& call);
   void Plan(const CallPtr& call);
-  void CatchUp(const CallPtr& call);
+  void CatchUp(const CallPtr& call);  // For a new rollout, it comes before PlanRollout() too.
   void CountClients(const CallPtr& call);
   void Propose(const CallPtr& call);
   void ShowPlan(const CallPtr& call);

@@ -9,6 +9,7 @@
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
+#include "server/services/config/rollout/stored_guard.h"
 #include "server/services/config/service/item_search.h"
 #include "server/services/config/service/list_order.h"
 #include "server/services/config/service/shown.h"
@@ -201,6 +202,7 @@ v1::ListConfigsResponse ConfigReads::SelectConfigs(const Caller& caller,
   response.set_knows_secrets(true);
   response.set_knows_baking(true);
   response.set_knows_canaries(true);
+  if (store_.kernel().store().level() >= storage::Level::kSafeChoices) response.set_knows_guards(true);
   return response;
 }
 
@@ -260,6 +262,8 @@ void ConfigReads::Describe(const Caller& caller, const v1::DescribeConfigRequest
           *response->add_drafts() = ShownDraft(name_space.name, draft, entry.record, entry.mod_revision);
         }
         *response->mutable_retention() = ShownRetention(name_space.head);
+        if (!name_space.head.guard().empty())
+          *response->mutable_guard() = ParseGuard(name_space.head.guard());
         const Visible visible = store_.kernel().VisibleTo(caller, internal::CONFIG_READ);
         if (name_space.rolling_out()) {
           *response->mutable_rollout() = rollouts_.Shown(name_space.name, name_space.head, caller, reveal);

@@ -46,6 +46,7 @@ class Rebaser {
       edit_.set_schema(drafted_.schema());
     if (drafted_.has_parents() && Stays(&Candidate::parents, SameParents, "the parents", &parents_conflict_))
       *edit_.mutable_parents() = drafted_.parents();
+    if (drafted_.has_guard()) *edit_.mutable_guard() = drafted_.guard();  // No release has one.
     conflicts->set_schema_changed(schema_conflicts_);
     conflicts->set_parents_changed(parents_conflict_);
 

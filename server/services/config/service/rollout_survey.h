@@ -13,14 +13,11 @@
 
 namespace cairn::server {
 
-struct FoundService {
-  std::string name_space, service;  // as in RolloutGuard; both are empty if there is none
-  std::string warning;
-};
-
 struct RolloutCensus {
+  v1::RolloutPlan plan;                               // with the service that the members have found
   std::vector<internal::ConfigRunMemory> namespaces;  // with their sizes
-  std::string warning;                                // about clients that only fetch, or ""
+  google::protobuf::RepeatedPtrField<v1::RolloutService> services;
+  std::string warning;  // about clients that only fetch, or ""
 };
 
 class RolloutSurvey : public ServicePart {
@@ -28,17 +25,11 @@ class RolloutSurvey : public ServicePart {
   RolloutSurvey(ConfigStore& store, RolloutDesk::Clients clients, MemberQueries& queries);
 
   void Stop();
-  // Looks for the service whose instances are the clients of the namespace.
-  void FindService(const std::string& name, absl::AnyInvocable<void(const FoundService&)> done);
-  // Counts the clients, and checks that one has an instance of the guard's service.
-  void CheckPlan(const std::string& name, const v1::RolloutPlan& plan, bool service_was_found,
-                 Done<RolloutCensus> done);
+  // FAILED_PRECONDITION: no client has an instance of the service that the plan names.
+  void Ask(const std::string& name, const v1::RolloutPlan& plan, Done<RolloutCensus> done);
 
  private:
-  std::string AnswerServices(std::string_view question) const;
-  internal::ConfigTotals Count(const std::string& name, const v1::RolloutGuard& guard, uint32_t bake_s) const;
-  std::string AnswerCounts(std::string_view question) const;
-  std::string AnswerHasInstance(std::string_view question) const;
+  internal::ConfigTotals Count(std::string_view question) const;
 
   ConfigStore& store_;
   const RolloutDesk::Clients clients_;

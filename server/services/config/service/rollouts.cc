@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -38,6 +39,13 @@ void HideChildren(const Visible& visible, v1::Rollout* rollout) {
   canaries.erase(std::remove_if(canaries.begin(), canaries.end(),
                                 [&visible](const auto& one) { return !visible.Config(one.namespace_()); }),
                  canaries.end());
+  std::set<std::string> seen;  // Several members may have found a service.
+  auto& services = *rollout->mutable_services();
+  const auto is_surplus = [&](const v1::RolloutService& one) {
+    return !visible.Config(one.namespace_()) || seen.size() == storage::config_limits::kCanariesShown ||
+           !seen.insert(one.SerializeAsString()).second;
+  };
+  services.erase(std::remove_if(services.begin(), services.end(), is_surplus), services.end());
   auto& rejections = *rollout->mutable_rejections();
   const auto is_hidden = [&visible](const std::string& one) { return NamesHiddenConfig(one, visible); };
   rejections.erase(std::remove_if(rejections.begin(), rejections.end(), is_hidden), rejections.end());
@@ -163,8 +171,10 @@ void Rollouts::MoveRollout(const Caller& caller, const std::string& name, intern
     if (move.kind() != internal::ConfigRolloutMove::PROMOTE &&
         move.kind() != internal::ConfigRolloutMove::COMPLETE)
       return command;
-    if (const v1::Rollout shown = ShownRollout(store_.catalog(), name, name_space->head); shown.has_concern())
-      command.mutable_move_rollout()->set_reason("warning: promoted by hand, although " + shown.concern());
+    const v1::Rollout shown = ShownRollout(store_.catalog(), name, name_space->head);
+    if (const std::string concern = shown.rejected() > 0 ? "clients rejected it" : shown.concern();
+        !concern.empty())
+      command.mutable_move_rollout()->set_reason("warning: promoted by hand, although " + concern);
     if (absl::Status cleared = ClearPromotion(caller, *name_space, terms, &command); !cleared.ok())
       return cleared;
     return command;
@@ -203,8 +213,9 @@ absl::Status Rollouts::ClearPromotion(const Caller& caller, const ConfigNamespac
 }
 
 v1::Rollout Rollouts::Shown(const std::string& name, const internal::ConfigHead& head, const Caller& caller,
-                            bool reveal_reasons) const {
+                            bool reveal_reasons, const RolloutCensus* census) const {
   v1::Rollout shown = ShownRollout(store_.catalog(), name, head);
+  if (census != nullptr) shown.mutable_services()->MergeFrom(census->services);
   HideChildren(store_.kernel().VisibleTo(caller, internal::CONFIG_READ), &shown);
   for (std::string& rejection : *shown.mutable_rejections())
     ShowReason(secrets_, caller, reveal_reasons, &rejection);

@@ -1,4 +1,4 @@
-// The calls that move a rollout, and the checks of a new plan that need the other members.
+// The calls that move a rollout.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_SERVICE_ROLLOUTS_H_
@@ -40,7 +40,7 @@ class Rollouts : public ServicePart {
                     Done<v1::GetRolloutResponse> done);
   // Leaves out the rejections of clients whose configuration is not visible.
   v1::Rollout Shown(const std::string& name, const internal::ConfigHead& head, const Caller& caller,
-                    bool reveal_reasons = false) const;
+                    bool reveal_reasons = false, const RolloutCensus* census = nullptr) const;
 
  private:
   void MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,

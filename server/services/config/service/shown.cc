@@ -44,6 +44,7 @@ void ShowGuard(const ConfigNamespace& rollout, v1::Rollout* shown) {
     shown->set_deadline_in_s(
         static_cast<uint32_t>(absl::ToInt64Seconds(std::max(left, absl::ZeroDuration()))));
   }
+  for (const auto& [member, totals] : rollout.totals) shown->mutable_services()->MergeFrom(totals.services());
   *shown->mutable_metrics() = progress.metrics();
   for (v1::RolloutMetricState& metric : *shown->mutable_metrics()) {
     if (progress.step() != shown->step()) metric.clear_beyond_ms();
@@ -172,6 +173,7 @@ v1::ConfigSummary ShownSummary(const ConfigNamespace& name_space) {
   summary.set_bytes(name_space.head.bytes());
   summary.set_mod_revision(name_space.mod_revision.value());
   summary.set_rolling_out(name_space.rolling_out());
+  if (!name_space.head.guard().empty()) summary.set_guarded(true);
   summary.set_drafts(static_cast<uint32_t>(name_space.drafts.size()));
   return summary;
 }

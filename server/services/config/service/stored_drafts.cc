@@ -77,6 +77,7 @@ class DraftEditScan : public std::enable_shared_from_this<DraftEditScan> {
   v1::ConfigEdit Edit() const {
     v1::ConfigEdit edit;
     if (record_.has_parents()) *edit.mutable_parents() = record_.parents();
+    if (record_.has_guard()) edit.mutable_guard()->ParseFromString(record_.guard());
     for (const auto& [key, item] : items_) {
       const std::optional<StoredDraftItem> now =
           FindDraftItem(kernel_, name_, draft_, key).value_or(std::nullopt);

@@ -29,7 +29,6 @@ class NoQueries final : public MemberQueries {
   void SetHandler(QueryKind kind, Handler handler) override { handlers[kind] = std::move(handler); }
   void Ask(raft::NodeId member, QueryKind kind, std::string, absl::Duration, Done done) override {
     asked.push_back(member.value());
-    if (kind == QueryKind::kConfigServices) return done(std::string());  // No start gets a warning about it.
     if (answers.contains(kind)) return done(answers.at(kind));
     done(absl::UnavailableError("nobody is there"));
   }
@@ -128,12 +127,12 @@ class ConfigServiceTest : public testing::Test {
     ConfigOptions options;
     options.secret_keys = &secret_keys_;
     options.wall_clock_ms = [this] { return wall_clock_ms_; };
-    options.find_instance = [this](const cairn::v1::RolloutGuard&, std::string_view id) {
+    options.find_instance = [this](const WatchedService&, std::string_view id) {
       const auto found = instances_.find(std::string(id));
       return found == instances_.end() ? std::nullopt : std::optional(found->second);
     };
     // An instance's id is its address, optionally with a colon and a port.
-    options.visit_instances = [this](const cairn::v1::RolloutGuard&, const InstanceVisitor& visit) {
+    options.visit_instances = [this](const WatchedService&, const InstanceVisitor& visit) {
       for (const auto& [id, health] : instances_) visit(id, id.substr(0, id.find(':')), health);
     };
     options.ask_metric = ask_metric_;

@@ -22,6 +22,7 @@ inline void AsLevel12(internal::ConfigPublication& publication) {
   if (!plan.ParseFromString(publication.plan()) || !plan.has_guard()) return;
   plan.mutable_guard()->clear_weighs_evidence();
   plan.mutable_guard()->clear_names_canaries();
+  plan.mutable_guard()->clear_finds_services();
   plan.mutable_guard()->clear_lost_limit_is_implied();
   plan.mutable_guard()->clear_unhealthy_limit_is_implied();
   publication.set_plan(plan.SerializeAsString());

@@ -56,7 +56,8 @@ export interface Demands {
 
 export interface DraftDetails {
   draft: Draft;
-  edit: { parents?: { parents: Release["parents"] }; schema?: string };
+  edit: { parents?: { parents: Release["parents"] }; schema?: string; guard?: StoredGuard };
+  guard?: StoredGuard;
   demands?: Demands;
   reviewObstacle?: string;
 }
@@ -102,6 +103,7 @@ export interface Diff {
   overridden?: Item[];
   schemaChanged: boolean;
   parentsChanged: boolean;
+  guardChanged?: boolean;
   more: boolean;
 }
 
@@ -120,6 +122,7 @@ export interface Guard {
   maxLost?: number;
   maxLostPercent?: number;
   service?: string;
+  serviceNamespace?: string;
   maxUnhealthy?: number;
   maxUnhealthyPercent?: number;
   lostLimitIsImplied?: boolean;
@@ -143,16 +146,25 @@ export interface MetricState {
   points: { atS: number; step: number; value?: number }[];
 }
 
+export interface RolloutPlan {
+  steps: { selectors: Selector[] }[];
+  guard?: Guard;
+  bakeS?: number;
+  deadlineS?: number;
+  repair?: boolean;
+  requiresRestart?: boolean;
+}
+
+/** The plan that each rollout of a namespace follows. Without `plan`, it has none. */
+export interface StoredGuard {
+  plan?: RolloutPlan;
+}
+
 export interface Rollout {
   id: string;
   base: string;
   target: string;
-  plan: {
-    steps: { selectors: Selector[] }[];
-    guard?: Guard;
-    bakeS?: number;
-    repair?: boolean;
-  };
+  plan: RolloutPlan;
   step: number;
   state: string;
   author: string;
@@ -178,6 +190,7 @@ export interface Rollout {
   canaries?: { namespace: string; id: string }[];
   deadlineInS?: number;
   awaitsRestart?: boolean;
+  services?: { serviceNamespace: string; service: string }[];
   metrics?: MetricState[];
   fetchers?: { behind: number; judged: number; unseen: number; addresses: string[] };
 }
@@ -188,6 +201,7 @@ export interface Description {
   drafts: Draft[];
   rollout?: Rollout;
   children: string[];
+  guard?: StoredGuard;
   demands?: Demands;
 }
 

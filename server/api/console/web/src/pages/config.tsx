@@ -17,6 +17,7 @@ import { ExportAction, ImportAction } from "./config_files";
 import { configCrumbs, DRAFT, MASK, SetItemAction, valueLine } from "./config_parts";
 import { RollbackAction } from "./config_rollback";
 import { editItem } from "./draft_edits";
+import { guardText } from "./guard_text";
 import { authorsText, demandsText, ExemptionMark } from "./protection";
 
 const HISTORY_ROWS = 10;
@@ -212,7 +213,7 @@ export function ConfigPage({ params }: { params: Params }) {
   const query = useQuery([namespace, revealReasons], () =>
     config<Description>("describe", { namespace, countClients: true, revealReasons }),
   );
-  const { summary, current, rollout, demands } = query.data ?? {};
+  const { summary, current, rollout, demands, guard } = query.data ?? {};
   const inherited = show ? show !== "own" : undefined;
   const search = { namespace, search: filter, inherited, offset: offsetOf("afterSecond"), limit: PAGE_ROWS };
   const page = useQuery([search], () => findItems(search));
@@ -235,6 +236,7 @@ export function ConfigPage({ params }: { params: Params }) {
         </a>
       )}
       {demands && <span>{demandsText(demands)}</span>}
+      {guard && <span>Guard: {guardText(guard)}</span>}
       {current?.parents.map((parent) => (
         <span key={parent.namespace}>
           inherits from <a href={href("config", { namespace: parent.namespace })}>{parent.namespace}</a>

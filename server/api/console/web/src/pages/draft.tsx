@@ -9,6 +9,7 @@ import {
   diffOf,
   ifFound,
   type Release,
+  type StoredGuard,
   WITHHOLD,
 } from "../api/config";
 import { ApiError } from "../api/http";
@@ -23,6 +24,7 @@ import { Head, Loaded, Section, State, Warning } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 import { COMMENT, configCrumbs, endRollout, SetItemAction } from "./config_parts";
 import { Rebase } from "./draft_rebase";
+import { guardText } from "./guard_text";
 import { demandsText, emergencyField } from "./protection";
 import { parseStep } from "./rollout_steps";
 
@@ -45,16 +47,27 @@ async function publish(target: Target, revision: string, request: object): Promi
   return answer.unchanged ? "The draft changes nothing." : `Release ${answer.release.number} is published.`;
 }
 
+/** The guard that the draft's release would follow, if any. */
+function guardOf({ edit, guard }: DraftDetails): StoredGuard | undefined {
+  const next = edit.guard ?? guard;
+  return next?.plan && next;
+}
+
 /** With `isEmergency`, the dialog asks for the reason that overrides a protection. */
-function PublishAction({ revision, isEmergency, ...target }: Target & { revision: string; isEmergency: boolean }) {
+function PublishAction({
+  revision,
+  isEmergency,
+  hasGuard,
+  ...target
+}: Target & { revision: string; isEmergency: boolean; hasGuard: boolean }) {
   const { namespace, draft } = target;
   return (
     <Action<string>
       label={isEmergency ? "Publish in an emergency" : "Publish"}
       needs={[{ config: "publish", namespace }, ...(isEmergency ? [{ config: "approve", namespace } as const] : [])]}
-      look={isEmergency ? undefined : "main"}
+      look={isEmergency || hasGuard ? undefined : "main"}
       title={`Publish the draft “${draft}”`}
-      text="All clients get the new release at once."
+      text={`All clients get the new release at once${hasGuard ? ", without the guard" : ""}.`}
       fields={{
         ...(isEmergency && { emergency: { ...emergencyField(namespace), required: true } }),
         comment: COMMENT,
@@ -77,7 +90,12 @@ function PublishAction({ revision, isEmergency, ...target }: Target & { revision
   );
 }
 
-function RolloutAction({ revision, minBakeS, ...target }: Target & { revision: string; minBakeS: number }) {
+function RolloutAction({
+  revision,
+  minBakeS,
+  stored,
+  ...target
+}: Target & { revision: string; minBakeS: number; stored?: StoredGuard }) {
   const { namespace, draft } = target;
   const lines = (text: string) =>
     text
@@ -87,35 +105,36 @@ function RolloutAction({ revision, minBakeS, ...target }: Target & { revision: s
   return (
     <Action
       label="Roll out in steps"
-      look={minBakeS ? "main" : undefined}
+      look={minBakeS || stored ? "main" : undefined}
       needs={[
         { config: "publish", namespace },
         { config: "rollout", namespace },
       ]}
       title={`Roll out the draft “${draft}”`}
+      text={stored && `Leave the fields empty to follow the guard: ${guardText(stored)}`}
       fields={{
         steps: {
           label: "Steps",
           type: "lines",
-          initial: "10%\n50%",
-          required: true,
+          initial: stored ? "" : "10%\n50%",
+          required: !stored,
           hint: "One step a line: label:KEY=VALUE, zone:ZONE, cidr:NETWORK or 10%. A comma means “and”, and | means “or”. Of several zones, networks or values of one label, one is enough.",
         },
         rejected: {
           label: "Rejections allowed",
           type: "number",
-          initial: "0",
-          hint: "One more aborts the rollout. Empty means no limit, or 0 if the steps have minutes.",
+          initial: stored ? "" : "0",
+          hint: "One more aborts the rollout.",
         },
         minutes: {
           label: "Minutes for each step",
           type: "number",
-          initial: String(Math.max(10, Math.ceil(minBakeS / 60))),
-          hint: "The rollout advances while its clients are well, and aborts when over 10 % keep crashing. Empty: you promote each step, and crashes abort nothing.",
+          initial: stored ? "" : String(Math.max(10, Math.ceil(minBakeS / 60))),
+          hint: "The rollout advances while its clients are healthy. If you give steps and no minutes, you promote each step.",
         },
         service: {
           label: "Service",
-          hint: "The rollout aborts when more than 10 % of its instances stay critical. Their ids must be the clients' ids.",
+          hint: "Only if the guard does not find the clients' instances by itself. Their ids must be the clients' ids.",
         },
         comment: COMMENT,
         abort: endRollout(namespace),
@@ -152,9 +171,10 @@ function RolloutAction({ revision, minBakeS, ...target }: Target & { revision: s
 function Validation({ version, details, ...target }: Target & { version: string; details: DraftDetails }) {
   const abortRollout = useMay()({ config: "rollout", namespace: target.namespace });
   const { demands, draft, reviewObstacle } = details;
+  const bake = demands?.minBakeS ? { bakeS: demands.minBakeS } : undefined;
   const terms = demands && {
     draftRevision: draft.revision,
-    rollout: abortRollout && demands.minBakeS ? { bakeS: demands.minBakeS } : undefined,
+    rollout: abortRollout ? (guardOf(details) ? {} : bake) : undefined,
   };
   const request = { ...target, ...WITHHOLD, ...terms, dryRun: true, abortRollout };
   const { data, error } = useQuery(
@@ -191,6 +211,8 @@ function Validation({ version, details, ...target }: Target & { version: string;
 function PublishForm({ details, current, ...target }: Target & { details: DraftDetails; current: string }) {
   const { demands, reviewObstacle, draft } = details;
   const minBakeS = demands?.minBakeS ?? 0;
+  const stored = guardOf(details);
+  const needsRollout = minBakeS > 0 || Boolean(stored && demands?.review);
   const mayPublish = useMay()({ config: "publish", namespace: target.namespace });
   return (
     <section class="form well">
@@ -203,8 +225,13 @@ function PublishForm({ details, current, ...target }: Target & { details: DraftD
       )}
       {mayPublish && reviewObstacle && <Warning>You cannot release it: {reviewObstacle}.</Warning>}
       <div class="acts">
-        <PublishAction {...target} revision={draft.revision} isEmergency={Boolean(reviewObstacle) || minBakeS > 0} />
-        {!reviewObstacle && <RolloutAction {...target} revision={draft.revision} minBakeS={minBakeS} />}
+        <PublishAction
+          {...target}
+          revision={draft.revision}
+          isEmergency={Boolean(reviewObstacle) || needsRollout}
+          hasGuard={Boolean(stored)}
+        />
+        {!reviewObstacle && <RolloutAction {...target} revision={draft.revision} minBakeS={minBakeS} stored={stored} />}
       </div>
     </section>
   );
@@ -325,6 +352,12 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
             <Section title="What changes">
               {diff ? <ConfigDiff diff={diff} /> : <Warning>Release {info.base} has left the history.</Warning>}
               {diff && details.demands && <NewParentsAndSchema diff={diff} edit={details.edit} />}
+              {diff?.guardChanged && (
+                <>
+                  <p>Guard: {guardText(details.guard)}</p>
+                  <p>New guard: {guardText(details.edit.guard)}</p>
+                </>
+              )}
             </Section>
           </div>
         )}

@@ -129,12 +129,16 @@ function Plan({ namespace, rollout }: { namespace: string; rollout: Rollout }) {
   const request = { namespace, from: rollout.base, to: rollout.target };
   const diff = useQuery([request], () => smallDiff(request), ONCE);
   const rules = guardRules(rollout);
+  const services = new Set(
+    rollout.services?.map(({ service, serviceNamespace }) => service + (serviceNamespace && ` in ${serviceNamespace}`)),
+  );
   return (
     <aside class="side">
       <h2>{rules.length ? "What aborts the rollout" : "The rollout has no guard"}</h2>
       {rules.map((rule) => (
         <p key={rule}>{rule}</p>
       ))}
+      {services.size > 0 && <p>The guard watches the instances of {[...services].join(", ")}.</p>}
       <h2>What changes</h2>
       <Loaded query={diff}>
         {(changes) =>

@@ -85,6 +85,7 @@ export function ConfigDiff({ diff }: { diff: Diff }) {
       {pages}
       {diff.parentsChanged && <Warning>The parents change.</Warning>}
       {diff.schemaChanged && <Warning>The schema changes.</Warning>}
+      {diff.guardChanged && <Warning>The guard changes.</Warning>}
       {diff.more && <Warning>More items change than one answer can hold.</Warning>}
     </>
   );
