@@ -43,8 +43,11 @@ const GuardInstances::Aliases& GuardInstances::AliasesOf(const RegistryScope& se
     std::set<std::string> aliases = {instance.address() + ":"};
     for (const v1::Port& port : instance.ports())
       aliases.insert(absl::StrCat(instance.address(), ":", port.number()));
-    if (meaning::IsConsulService(instance)) aliases.emplace(storage::ConsulServiceIdOf(instance.id()));
-    for (const std::string& alias : aliases) holders[alias].push_back(HealthOf(instance));
+    InstanceHealth health = HealthOf(instance);
+    if (meaning::IsConsulService(instance))
+      holders[std::string(storage::ConsulServiceIdOf(instance.id()))].push_back(health);
+    health.id = instance.id();
+    for (const std::string& alias : aliases) holders[alias].push_back(health);
     return true;
   });
   // The search asks for many services that do not exist, and they must not evict the others.

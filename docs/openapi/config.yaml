@@ -1697,7 +1697,7 @@ components:
         more: {type: boolean, description: "There are more changes than fit a response (4 MiB)."}
         inherited: {type: array, items: {$ref: '#/components/schemas/ConfigItemChange'}, description: "For a draft: how the values from parents change."}
         overridden: {type: array, items: {$ref: '#/components/schemas/ConfigItem'}, description: "For a draft: the items of new parents that nearer ones override."}
-        guardChanged: {type: boolean, description: "For a draft: it changes the namespace's guard."}
+        guardChanged: {type: boolean, description: "For a draft or a dry run: it changes the namespace's guard."}
     DiffReleasesResponse:
       type: object
       properties:

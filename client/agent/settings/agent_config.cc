@@ -333,6 +333,14 @@ FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node, const Age
   }
   file.client.set_zone(section.Text("zone"));
   for (const auto& [key, value] : section.Pairs("labels")) (*file.client.mutable_labels())[key] = value;
+  // With another id, the file belongs to the only instance of the service with its application's name.
+  const auto is_application = [&file](const ServiceConfig& one) {
+    return file.name_space.ends_with("/" + one.instance.service());
+  };
+  if (file.own_service.empty() && std::ranges::count_if(agent.services, is_application) == 1) {
+    const v1::Instance& own = std::ranges::find_if(agent.services, is_application)->instance;
+    file.client.mutable_labels()->insert({"cairn-instance", own.id()});
+  }
   file.debounce = section.Time("debounce", file.debounce, absl::ZeroDuration(), absl::Hours(1));
   file.check = section.Texts("check");
   const auto names_the_file = [](const std::string& word) { return absl::StrContains(word, "{}"); };

@@ -171,7 +171,9 @@ class ConfigPlanner {
     if (!cluster_.in_scope.knows_guards) return std::nullopt;
     v1::ConfigGuard guard;
     if (!declared.has_value()) return stored.folder() == folder_.name ? std::optional(guard) : std::nullopt;
-    if (stored.has_plan() && google::protobuf::util::MessageDifferencer::Equals(stored.plan(), *declared))
+    // An equal guard gets the folder's name, so that a later commit can remove it.
+    if (stored.has_plan() && (stored.folder() == folder_.name || !options_.records) &&
+        google::protobuf::util::MessageDifferencer::Equals(stored.plan(), *declared))
       return std::nullopt;
     *guard.mutable_plan() = *declared;
     guard.set_folder(folder_.name);
@@ -185,17 +187,16 @@ class ConfigPlanner {
         state.current.details.number() != 0 && IsSame(state.current.content, declared.content);
     const bool target_agrees = state.target.has_value() && IsSame(state.target->content, declared.content);
     const bool aborts = state.target.has_value() && !target_agrees;
-    const bool goes_back = agrees || FindEarlierRelease(declared, state) != 0;
     step.guard = NewGuard(step);
     if (state.guard.has_plan() && !step.guard.has_value()) step.guarded = &state.guard.plan();
     if (declared.rollout.has_value()) step.guarded = &*declared.rollout;
-    // A publication carries its guard. A revert does not, because a protection may refuse the guard.
-    const bool stores_only_guard = step.guard.has_value() && (goes_back || target_agrees);
+    // A publication carries its guard. Only without one does the guard need a step of its own.
+    const bool stores_only_guard = step.guard.has_value() && (agrees || target_agrees);
     if (stores_only_guard) {
       plan_.steps.emplace_back(step).action = Step::Action::kGuard;
       step.guard.reset();
     }
-    step.goes_back = goes_back;
+    step.goes_back = agrees || FindEarlierRelease(declared, state) != 0;
     NoteUnguardedParents(declared);
     if (aborts) PlanAbort(step, *state.target, /*is_revert=*/agrees);
     step.diff = Difference(state.current.content, declared.content);

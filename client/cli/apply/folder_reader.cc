@@ -69,9 +69,9 @@ void ReadRollout(YamlFile& file, const Node& node, DeclaredConfig* config) {
   options.min_applied_percent = ReadPercent(section, "min-applied-percent").value_or(0);
   section.RefuseOthers();
   using Pair = std::pair<const char*, const char*>;
-  for (const auto& [key, needed] : {Pair{"max-unhealthy", "service"}, Pair{"service-namespace", "service"},
-                                    Pair{"require-restart", "bake"}, Pair{"min-applied-percent", "within"},
-                                    Pair{"within", "min-applied-percent"}}) {
+  for (const auto& [key, needed] :
+       {Pair{"max-unhealthy", "service"}, Pair{"service-namespace", "service"},
+        Pair{"min-applied-percent", "within"}, Pair{"within", "min-applied-percent"}}) {
     if (section.Has(key) && !section.Has(needed))
       section.Fail(key, absl::StrCat("it needs ", needed, " too"));
   }

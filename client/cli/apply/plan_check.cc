@@ -101,7 +101,6 @@ class PlanChecker {
                      absl::StrCat("permission denied: this needs config ", word, " on ", step->name));
     };
     need(Step::Action::kPublish, v1::Grant::ACTION_PUBLISH, "publish");
-    need(Step::Action::kGuard, v1::Grant::ACTION_PUBLISH, "publish");
     need(Step::Action::kAbort, v1::Grant::ACTION_ROLLOUT, "rollout");
     if (step->completes) need(Step::Action::kFollow, v1::Grant::ACTION_ROLLOUT, "rollout");
     need(Step::Action::kDelete, v1::Grant::ACTION_APPROVE, "approve");
@@ -171,9 +170,9 @@ class PlanChecker {
       ++skipped_;
       return CheckItems(edit, step);
     }
-    if (RefusedPart(answer.status()) == kProtectionPart && step->action == Step::Action::kGuard) {
+    if (step->action == Step::Action::kGuard && MayKeepGuard(answer.status())) {
       if (options_.dry_run)
-        plan_.notes.push_back("warning: the guard would stay as it is: " + MessageText(message));
+        plan_.notes.push_back(absl::StrCat("warning: ", step->name, ": ", WarningOnGuard(answer.status())));
       return absl::OkStatus();
     }
     if (RefusedPart(answer.status()) == kProtectionPart) {

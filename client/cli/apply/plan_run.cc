@@ -130,12 +130,11 @@ class PlanRunner {
     return answer->has_rollout() ? Follow(answer->rollout(), step) : absl::OkStatus();
   }
 
-  // The stored guard stays in force, so a refusal does not stop a revert or a change of rights.
   absl::Status StoreGuard(Step* step) {
     const absl::Status status = PublishStep(session_, step, options_, {}, /*dry_run=*/false).status();
-    if (RefusedPart(status) != kProtectionPart) return status;
+    if (!MayKeepGuard(status)) return status;
     step->outcome = Step::Outcome::kSkipped;
-    step->problem = "the guard stays as it is: " + MessageText(std::string(status.message()));
+    step->problem = WarningOnGuard(status);
     return absl::OkStatus();
   }
 
@@ -251,6 +250,15 @@ class PlanRunner {
 
 }  // namespace
 
+bool MayKeepGuard(const absl::Status& refusal) {
+  return absl::IsPermissionDenied(refusal) || absl::IsFailedPrecondition(refusal);
+}
+
+std::string WarningOnGuard(const absl::Status& refusal) {
+  const std::string text(refusal.message());
+  return "the guard stays as it is: " + MessageText(text.substr(0, text.find(kBeforeNextStep)));
+}
+
 absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, Step* step, const RunOptions& options,
                                                 v1::ConfigEdit edit, bool dry_run) {
   PublicationArguments publication = PublicationOf(*step, options);
@@ -265,8 +273,14 @@ absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, Step* step, co
   v1::RolloutPlan asked = step->declared->rollout.value_or(v1::RolloutPlan());
   if (step->repairs) asked.set_repair(true);
   const v1::RolloutPlan* rollout = step->rollout != nullptr ? &asked : nullptr;
-  absl::StatusOr<v1::PublishResponse> answer =
-      PublishEdit(session, publication, edit, {rollout, options.dry_run ? kCheckingDraft : kWritingDraft});
+  const EditOptions how{rollout, options.dry_run ? kCheckingDraft : kWritingDraft};
+  absl::StatusOr<v1::PublishResponse> answer = PublishEdit(session, publication, edit, how);
+  if (const absl::Status refusal = answer.status();
+      edit.has_guard() && (absl::IsPermissionDenied(refusal) || RefusedPart(refusal) == kProtectionPart)) {
+    edit.clear_guard();
+    answer = PublishEdit(session, publication, edit, how);
+    if (answer.ok()) answer->add_warnings(WarningOnGuard(refusal));
+  }
   // A large revert needs a draft, for which a full quota or store has no room. A rollback needs none.
   if (const uint64_t earlier = FindEarlierRelease(*step->declared, *step->state);
       earlier != 0 && absl::IsResourceExhausted(answer.status())) {

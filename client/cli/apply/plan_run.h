@@ -33,6 +33,10 @@ struct RunOptions {
 absl::StatusOr<v1::PublishResponse> PublishStep(Session& session, Step* step, const RunOptions& options,
                                                 v1::ConfigEdit edit, bool dry_run);
 
+// A refused guard must not stop a revert or a change of rights, and the stored one stays in force.
+bool MayKeepGuard(const absl::Status& refusal);
+std::string WarningOnGuard(const absl::Status& refusal);
+
 // Tries each publication as a dry run, and refuses the steps that fail. Only for `options.dry_run`, a caller
 // without the right to that gets a note instead. Returns the errors that are not about one step.
 absl::Status CheckPlan(Session& session, const RunOptions& options, Plan* plan);

@@ -62,6 +62,7 @@ int Guard(Session& session, const GuardArguments& arguments) {
   if (!arguments.edit.draft.empty()) return ApplyEdit(session, arguments.edit, edit);
   const absl::StatusOr<v1::PublishResponse> stored = PublishEdit(session, publication, edit);
   if (!stored.ok()) return session.FailOrNo(stored.status());
+  PrintWarnings(session, stored->warnings());
   if (!session.json() && before->has_guard())
     session.out() << "before: " << GuardText(before->guard()) << '\n';
   if (!before->guard().folder().empty()) {
@@ -77,7 +78,7 @@ void AddConfigGuard(CLI::App& config, Action* action) {
   auto arguments = std::make_shared<GuardArguments>();
   CLI::App* command = config.add_subcommand("guard", "Show or set the options that each rollout gets");
   command->footer(
-      "The options replace the whole guard, and make no release. A running rollout keeps its plan.\n"
+      "The options replace the whole guard. Only a draft makes a release. A running rollout keeps its plan.\n"
       "Ends with 3 when there is none to show.\n\n"
       "Examples:\n"
       "  cairn config guard acme/prod/shop --bake 20m --metrics shop.yaml\n"

@@ -70,7 +70,14 @@ struct StartArguments {
 int Start(Session& session, const StartArguments& arguments) {
   absl::StatusOr<v1::RolloutPlan> plan = PlanOf(arguments.options);
   if (!plan.ok()) return session.FailUsage(plan.status());
-  if (absl::Status old = RefuseOldCluster(session.client()); !old.ok()) return session.Fail(old);
+  v1::ListConfigsRequest one;
+  one.set_limit(1);
+  const absl::StatusOr<v1::ListConfigsResponse> list = ConfigClient(session.client()).List(one);
+  if (absl::Status old = list.ok() ? RefuseOldCluster(*list) : list.status(); !old.ok())
+    return session.Fail(old);
+  if (!list->knows_guards() && plan->steps().empty() && plan->bake_s() == 0)
+    return session.FailUsage(
+        absl::InvalidArgumentError("until cairn upgrade finish, a rollout needs --bake or --step"));
   if (absl::Status confirmed = ConfirmForce(session, arguments.publication); !confirmed.ok()) {
     return session.Fail(confirmed);
   }

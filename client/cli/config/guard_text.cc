@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "client/cli/config/rollout_syntax.h"
 #include "client/terminal/text.h"
@@ -11,6 +12,9 @@ namespace {
 
 std::string SecondsText(uint32_t seconds) { return absl::FormatDuration(absl::Seconds(seconds)); }
 
+// Reading it gives the same number.
+std::string Exact(double number) { return std::string(absl::StripSuffix(Json(number).dump(), ".0")); }
+
 }  // namespace
 
 std::vector<std::pair<std::string, std::string>> SettingsOf(const v1::RolloutPlan& plan) {
@@ -18,19 +22,18 @@ std::vector<std::pair<std::string, std::string>> SettingsOf(const v1::RolloutPla
   const auto add = [&settings](bool is_set, const char* name, std::string value) {
     if (is_set) settings.emplace_back(name, std::move(value));
   };
-  const auto exact = [](double number) { return Json(number).dump(); };
   const v1::RolloutGuard& guard = plan.guard();
   add(plan.bake_s() > 0, "bake", SecondsText(plan.bake_s()));
   add(plan.has_deadline_s(), "deadline", SecondsText(plan.deadline_s()));
   add(!guard.service().empty(), "service", guard.service());
   add(!guard.service_namespace().empty(), "service-namespace", guard.service_namespace());
   add(guard.has_max_rejected(), "max-rejected", absl::StrCat(guard.max_rejected()));
-  add(guard.has_max_rejected_percent(), "max-rejected-percent", exact(guard.max_rejected_percent()));
+  add(guard.has_max_rejected_percent(), "max-rejected-percent", Exact(guard.max_rejected_percent()));
   add(guard.has_max_lost(), "max-lost", absl::StrCat(guard.max_lost()));
-  add(guard.has_max_lost_percent(), "max-lost", absl::StrCat(guard.max_lost_percent(), "%"));
+  add(guard.has_max_lost_percent(), "max-lost", Exact(guard.max_lost_percent()) + "%");
   add(guard.has_max_unhealthy(), "max-unhealthy", absl::StrCat(guard.max_unhealthy()));
-  add(guard.has_max_unhealthy_percent(), "max-unhealthy", absl::StrCat(guard.max_unhealthy_percent(), "%"));
-  add(guard.min_applied_percent() > 0, "min-applied-percent", exact(guard.min_applied_percent()));
+  add(guard.has_max_unhealthy_percent(), "max-unhealthy", Exact(guard.max_unhealthy_percent()) + "%");
+  add(guard.min_applied_percent() > 0, "min-applied-percent", Exact(guard.min_applied_percent()));
   add(guard.min_applied_percent() > 0, "within", SecondsText(guard.within_s()));
   return settings;
 }
@@ -43,7 +46,7 @@ std::string GuardText(const v1::ConfigGuard& guard) {
   if (guard.plan().requires_restart()) parts.emplace_back("require-restart");
   for (const v1::RolloutMetric& metric : guard.plan().guard().metrics()) {
     parts.push_back(absl::StrCat("metric ", metric.name(), metric.has_max() ? " at most " : " at least ",
-                                 metric.has_max() ? metric.max() : metric.min(),
+                                 Exact(metric.has_max() ? metric.max() : metric.min()),
                                  metric.for_s() > 0 ? " for " + SecondsText(metric.for_s()) : "", ": ",
                                  metric.query()));
   }

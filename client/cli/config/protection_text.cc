@@ -30,11 +30,13 @@ std::string DemandsText(const v1::ConfigDemands& demands) {
 std::string ReleaseCommand(const v1::GetDraftResponse& found) {
   const v1::ConfigDraft& draft = found.draft();
   const bool has_guard = (found.edit().has_guard() ? found.edit().guard() : found.guard()).has_plan();
-  const uint32_t bake_s = has_guard ? 0 : found.demands().min_bake_s();
-  return absl::StrCat("cairn config ", has_guard || bake_s > 0 ? "rollout start " : "publish ",
-                      Printable(draft.namespace_()), " ", Printable(draft.draft()), " --draft-revision ",
-                      draft.revision(),
-                      bake_s > 0 ? " --bake " + absl::FormatDuration(absl::Seconds(bake_s)) : "");
+  const bool is_only_guard =
+      found.edit().has_guard() && draft.edits() == 0 && !found.edit().clear() && !found.edit().has_parents();
+  const uint32_t bake_s = has_guard || is_only_guard ? 0 : found.demands().min_bake_s();
+  return absl::StrCat(
+      "cairn config ", (has_guard && !is_only_guard) || bake_s > 0 ? "rollout start " : "publish ",
+      Printable(draft.namespace_()), " ", Printable(draft.draft()), " --draft-revision ", draft.revision(),
+      bake_s > 0 ? " --bake " + absl::FormatDuration(absl::Seconds(bake_s)) : "");
 }
 
 Json ToJson(const v1::ConfigProtection& protection) {

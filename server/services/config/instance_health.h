@@ -28,7 +28,8 @@ struct InstanceHealth {
   absl::Duration recheck = {};  // The registry needs up to this time to show a recovery.
   bool is_silent = false;       // Its heartbeats have stopped.
   int64_t generation = 0;
-  bool warns = false;  // It still counts as healthy.
+  bool warns = false;   // It still counts as healthy.
+  std::string id = {};  // Set if it was found by its address, which a further instance may share later.
 };
 InstanceHealth HealthOf(const v1::Instance& instance);
 

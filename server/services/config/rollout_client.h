@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
+#include "server/access/caller.h"
 #include "server/services/config/rollout_selection.h"
 
 namespace cairn::server {
@@ -40,6 +41,7 @@ struct RolloutClient {
   const ConfigIdentity& identity;
   std::string_view instance_id, name = {}, key = {}, run_id = {};
   std::optional<std::string_view> user = {};  // as in ClientReport
+  const Caller* caller = nullptr;             // null for an address that only fetches
   uint64_t client = 0, run = 0;
   absl::Duration opened_at = {};
   bool is_start = false;     // The run began with this watch. Otherwise its age is unknown.

@@ -100,16 +100,6 @@ absl::StatusOr<RolloutSelection> RolloutSelection::Of(const cairn::v1::RolloutPl
       }
     }
   }
-  const cairn::v1::RolloutGuard& guard = plan.guard();
-  const auto is_percent = [](double value) { return value >= 0 && value <= 100; };
-  if (!is_percent(guard.max_rejected_percent()) || !is_percent(guard.min_applied_percent())) {
-    return InvalidPlan("the guard's percentages are 0 to 100");
-  }
-  if (guard.min_applied_percent() > 0 &&
-      (guard.within_s() < 1 || guard.within_s() > config_limits::kMaxGuardWindowS)) {
-    return InvalidPlan(absl::StrCat("the guard's min_applied_percent needs within_s: 1 to ",
-                                    config_limits::kMaxGuardWindowS, " seconds"));
-  }
   return selection;
 }
 

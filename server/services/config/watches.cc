@@ -38,6 +38,7 @@ struct ConfigWatches::Client : Watcher {
             .key = key,
             .run_id = run_id,
             .user = counts_by_user ? std::optional(caller.user()) : std::nullopt,
+            .caller = &caller,
             .client = client,
             .run = run,
             .opened_at = since,

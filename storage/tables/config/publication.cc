@@ -193,7 +193,10 @@ class Publisher {
   ClientError Prepare(const cairn::v1::ConfigEdit* drafted) {
     head_ = reads_.head(name_space_).value_or(ConfigHead());
     if (head_.current() != publication_.base()) return ClientError::kConfigConflict;
-    if (publication_.has_guard()) head_.set_guard(publication_.guard());
+    if (publication_.has_guard() && tables_ != nullptr) {
+      head_.set_guard(publication_.guard());
+      head_.set_guard_revision(tables_->revision());
+    }
     unchanged_ = publication_.has_guard() && publication_.has_edit() &&
                  publication_.edit().ByteSizeLong() == 0 && publication_.plan().empty() &&
                  !publication_.abort_rollout();

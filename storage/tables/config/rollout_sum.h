@@ -38,7 +38,6 @@ class RolloutSum {
     applied_ += totals.applied();
     rejected_ += totals.rejected() - std::min(rejected_known, totals.rejected());
     gone_ += totals.gone() - std::min(gone_known, totals.gone());
-    leaving_ = leaving_ || totals.leaving_size() > 0;
     for (const std::string& rejection : totals.rejections()) {
       const bool told = std::find(rejections_.begin(), rejections_.end(), rejection) != rejections_.end();
       if (!told && rejections_.size() < config_limits::kRejectionsKept) rejections_.push_back(rejection);
@@ -55,10 +54,6 @@ class RolloutSum {
   uint32_t applied() const { return applied_; }
   uint32_t rejected() const { return rejected_; }
   uint32_t gone() const { return gone_; }
-  // Whether there are some who have just left, and may come back.
-  bool leaving() const { return leaving_; }
-  // A few of those who rejected it, and why.
-  const std::vector<std::string>& rejections() const { return rejections_; }
 
   uint32_t lost() const { return lost_; }
   uint32_t unhealthy() const { return unhealthy_; }
@@ -81,7 +76,7 @@ class RolloutSum {
     const uint64_t client = departure.client(), run = departure.run();
     if (departure.has_attempt()) return HasCrashed(run);
     return IsLost(client) && (!departure.again() || lost_runs_.contains(run) ||
-                              lost_twice_.contains(client) || WasFailing(client));
+                              lost_twice_.contains(client) || EarlierFailures(client) > 1);
   }
   // Counts the client's crashes without the target, until it recovers. A critical instance counts as two.
   int EarlierFailures(uint64_t client) const {
@@ -91,7 +86,6 @@ class RolloutSum {
     }
     return failures;
   }
-  bool WasFailing(uint64_t client) const { return EarlierFailures(client) > 1; }
   // By run.
   const std::map<uint64_t, cairn::internal::ConfigDeparture>& departures() const { return departures_; }
   // The number of clients that have left, and are neither back nor lost.
@@ -162,7 +156,6 @@ class RolloutSum {
   uint32_t applied_ = 0;
   uint32_t rejected_ = 0;
   uint32_t gone_ = 0;
-  bool leaving_ = false;
   std::set<uint64_t> rejected_by_;
   std::set<uint64_t> gone_by_;
   std::vector<std::string> rejections_;

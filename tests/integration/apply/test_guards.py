@@ -40,6 +40,26 @@ def test_a_guard_changes_while_its_release_rolls_out(folder):
     assert guard(folder) == "bake 1h"
 
 
+def test_a_revert_follows_its_own_guard_and_not_the_one_that_it_replaces(folder):
+    folder.declare_shop("pool: 5", rollout={"bake": "1h"})
+    folder.apply()
+    folder.declare_shop("pool: 6", rollout={"bake": "1m", "deadline": "5m", "max-lost": 3})
+    folder.apply("--no-rollout")
+    folder.declare_shop("pool: 5", rollout={"bake": "1h"})
+    assert folder.steps() == [("publish", folder.shop, "rolling-out")]
+    rollout = folder.cairn.json("config", "rollout", "status", folder.shop)["rollout"]
+    assert "deadline_s" not in rollout and "max_lost" not in rollout["guard"]
+
+
+def test_a_folder_takes_over_an_equal_guard_and_can_then_remove_it(folder, tmp_path):
+    folder.config("set", "pool", "5")
+    folder.config("guard", "--require-restart", "--max-lost", "33.3333333%")
+    folder.cairn("export", tmp_path / "team", "--scope", folder.tenant)
+    folder.cairn("apply", tmp_path / "team", "--check")
+    folder.cairn("apply", tmp_path / "team")
+    assert folder.cairn.json("config", "guard", folder.shop)["guard"]["folder"] == "team"
+
+
 def test_a_guard_by_hand_stays_and_rolls_the_folders_changes_out(folder):
     folder.declare_shop("pool: 5")
     folder.apply()
@@ -73,7 +93,12 @@ def test_a_protection_keeps_the_guard_from_one_person_without_stopping_a_revert(
             deploy.apply("--no-rollout")
         tenant.protect()
         ann.declare_shop("pool: 5", rollout={"bake": "5m"})
-        assert ann.steps("--no-rollout") == [("guard", ann.shop, "skipped"), ("publish", ann.shop, "done")]
+        assert "the guard stays as it is" in ann.apply("--no-rollout")
+        assert ann.steps() == [("guard", ann.shop, "skipped")]
         assert (guard(ann), tenant.values()) == (TEXT, {"pool": "5"})
         deploy.apply()
         assert guard(deploy) == "bake 5m"
+        deploy.declare_shop("pool: 6", rollout={"bake": "5m", "service": "shop"})
+        tenant.api["root"].Unprotect(scope=tenant.shop)
+        assert "the guard stays as it is" in deploy.apply("--no-rollout")
+        assert (guard(deploy), tenant.values()) == ("bake 5m", {"pool": "6"})

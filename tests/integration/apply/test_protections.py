@@ -93,7 +93,7 @@ def test_a_revert_far_back_is_no_repair_and_bakes(tenant, folders):
     deploy = folders["deploy"]
     with_releases(tenant, deploy, 1, 2, 3)
     deploy.declare_shop("pool: 1", rollout=ROLLOUT)
-    assert deploy.steps() == [("guard", tenant.shop, "done"), ("publish", tenant.shop, "rolling-out")]
+    assert deploy.steps() == [("publish", tenant.shop, "rolling-out")]
     assert not tenant.api["root"].GetRollout(namespace=tenant.shop).rollout.plan.repair
 
 

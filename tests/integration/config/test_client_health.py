@@ -217,6 +217,20 @@ def test_the_guard_finds_the_service_of_its_clients(cairn, agent, service, its_i
     cairn("config", "rollout", "abort", name)
 
 
+def test_a_file_without_an_id_belongs_to_the_service_of_its_application(cairn, agent):
+    name = "acme/prod/wiki"
+    cairn("config", "set", name, "pool", "5")
+    check = {"command": ["test", "!", "-e", str(agent.path / "sick")], "interval": "1s", "failing-after": 1}
+    start_agent(agent, name, [{"service": "wiki", "address": "127.0.0.1:80", "checks": [check]}])
+    wait_for_text(cairn, "applied", "clients", name)
+    wait_until(lambda: "passing" in cairn("service", "discover", "wiki"), SECONDS, "the instance")
+    assert "the guard watches the instances of wiki\n" in roll_out(cairn, name)
+    cairn("config", "rollout", "watch", name, "--until-applied")
+    (agent.path / "sick").touch()
+    wait_for_text(cairn, "1 of 1 canaries are unhealthy", "rollout", "status", name)
+    cairn("config", "rollout", "abort", name)
+
+
 def test_another_service_of_the_same_host_does_not_hold_a_release(cairn, agent):
     name = "acme/prod/billing"
     start_beside_instance(cairn, agent, name, "exporter", "host-1")

@@ -83,6 +83,36 @@ def test_the_clients_of_children_have_services_of_their_own(server, cli):
         assert services(reader.GetRollout(namespace=team.namespace).rollout) == ["cart"]
 
 
+def test_a_clients_own_service_comes_before_that_of_the_application(cluster, cairn, team):
+    for service in ("shop", "worker"):
+        cairn("service", "register", service, "127.0.0.1:80", "--id", "shared-host")
+    with program(cluster, team.namespace, "shared-host", "worker"):
+        assert services(team.roll_out({"pool": 6}).rollout) == ["worker"]
+
+
+def test_a_client_cannot_probe_a_service_on_which_it_has_no_right(server, cli):
+    with AuthCluster(server) as own:
+        own.enable()
+        team, cairn = Team(own.root), client_of(cli, own).using(CAIRN_USER="root", CAIRN_PASSWORD=password_of("root"))
+        team.publish({"pool": 5})
+        cairn("service", "register", "payments", "10.9.8.7:5432", "--id", "p1")
+        add_user(own.root, "dev")
+        grant(own.root, "dev", "config read", team.namespace)
+        dev = own.caller().log_in("dev").Config
+        watch = dev.WatchConfig.stream(namespace=team.namespace, client={"id": "p1"}, client_name="payments")
+        next(watch)
+        assert services(team.roll_out({"pool": 6}).rollout) == []
+        grant(own.root, "dev", "service write", "default", "payments")
+        wait_until(lambda: services(team.rollout()) == ["payments"], SECONDS, "the service", 0.1)
+        watch.cancel()
+
+
+def test_a_starter_is_not_another_application_at_its_address(cluster, cairn, team):
+    cairn("service", "register", "shop", "127.0.0.1:8080", "--id", "shop-8080", "--namespace", "prod")
+    with program(cluster, team.namespace, "pod-9:reports:pid-7", "spring"):
+        assert services(team.roll_out({"pool": 6}).rollout) == []
+
+
 def test_services_that_appear_after_the_start_are_watched(cluster, cairn, team):
     with program(cluster, team.namespace, "a", "api") as first, program(cluster, team.namespace, "b", "jobs") as second:
         assert not team.roll_out({"pool": 6}, bake_s=0).rollout.services
@@ -104,7 +134,7 @@ def test_services_that_appear_after_the_start_are_watched(cluster, cairn, team):
         ("any-port", "web-1:any-port:pid-7", "web-1"),
     ],
 )
-def test_the_starter_is_found_beside_spring_cloud_consul(cluster, team, name, client_id, address):
+def test_the_starter_is_found_beside_spring_cloud_consul(cluster, cairn, team, name, client_id, address):
     consul = ConsulApi(cluster.endpoints[0])
 
     def register(node, host, status):
@@ -125,7 +155,10 @@ def test_the_starter_is_found_beside_spring_cloud_consul(cluster, team, name, cl
         assert services(team.roll_out({"pool": 6}).rollout) == [name]
         apply()
         register("two", "web-2", "critical")
+        # A neighbour must not make the match ambiguous.
         team.await_applied(1)
+        cairn("service", "register", name, f"{address}:8081", "--id", "neighbour")
+        wait_until(lambda: team.rollout().next_step_in_s <= 594, SECONDS, "some looks", 0.2)
         assert not team.rollout().concern
         register("one", address, "critical")
         await_concern(team, "1 of 1 canaries are unhealthy")

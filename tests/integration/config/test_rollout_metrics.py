@@ -199,3 +199,18 @@ def test_a_wrong_url_stops_the_start_and_is_not_quoted(server, tmp_path, url):
     line = [server, f"--data-dir={tmp_path}/data", f"--prometheus-url={url}"]
     ended = subprocess.run(line, capture_output=True, text=True, timeout=SECONDS, check=False)
     assert ended.returncode != 0 and "--prometheus-url" in ended.stderr and "sesame" not in ended.stderr
+
+
+def test_a_stored_metric_is_tried_and_judges_a_rollout_by_hand(shop, prometheus):
+    def config(*command, code=0):
+        return shop.cairn("config", *command[0].split(), shop.namespace, *command[1:], code=code)
+
+    prometheus.answers |= {"absent": vector(), "stored": vector(0.3)}
+    prometheus.earlier["stored"] = vector(0)
+    shop.file.write_text("errors: {query: absent, max: 0.05}")
+    assert "the metric errors" in config("guard", f"--metrics={shop.file}", code=1)
+    shop.file.write_text("errors: {query: stored, max: 0.05, for: 4s}")
+    assert "it is 0.3 already" in config("guard", f"--metrics={shop.file}")
+    config("set", "pool", "6", "--draft", "next")
+    with shop.client():
+        assert "errors was above 0.05 for 4s" in config("rollout start", "next", "--step=100%", "--watch", code=3)

@@ -135,12 +135,15 @@ def test_one_person_may_tighten_the_guard_and_an_undo_weakens_nothing(shop, tmp_
     shop.config("ann", "guard", "--bake", "10m")
     metrics = tmp_path / "metrics.yaml"
     metrics.write_text("errors: {query: up, max: 1}")
-    shop.config("ann", "guard", "--bake", "1h", "--require-restart", "--metrics", metrics)
-    shop.config("ann", "guard", "--bake", "1h", "--require-restart", code=1)
+    assert "--prometheus-url" in shop.config("ann", "guard", "--metrics", metrics, code=1)
+    shop.config("ann", "guard", "--bake", "1h", "--require-restart", "--step", "10%", "--step", "50%")
+    described = shop.api["ann"].DescribeConfig(namespace=shop.shop).guard
+    with pytest.raises(Exception, match="may weaken its guard"):
+        shop.api["ann"].Publish(namespace=shop.shop, edit={"guard": {"plan": described.plan, "folder": "team"}})
     with pytest.raises(Exception, match="may weaken its guard"):
         shop.api["ann"].Publish(namespace=shop.shop, edit=edit_of(pool=5) | {"guard": {}})
     assert "as an undo" in shop.config("ann", "rollback", 1)
-    assert shop.guard() == "bake 1h; require-restart; metric errors at most 1: up"
+    assert shop.guard() == "step 10%; step 50%; bake 1h; require-restart"
 
 
 def test_a_reviewer_must_follow_the_guard_and_a_pipeline_need_not(shop):
@@ -168,6 +171,35 @@ def test_a_demanded_bake_bounds_the_guard_and_reaches_a_start_without_options(sh
     assert "needs a bake of at least 15m" in shop.config("ann", "guard", "--bake", "1m", code=1)
     shop.config("chief", "guard", "--bake", "1m", "--emergency", "a drill")
     assert f"changed the guard of {shop.shop}" in shop.cairn["root"]("doctor", code=None)
+
+
+def test_a_clock_weakens_a_guard_whose_steps_wait_for_a_person(shop):
+    shop.config("ann", "guard", "--step", "label:canary=yes")
+    shop.protect(min_bake_s=0)
+    shop.config("ann", "guard", "--step", "label:canary=yes", "--bake", "1s", code=1)
+    assert "follows the namespace's guard" in shop.start("--bake", "1s", code=1)
+    shop.protect(min_bake_s=60)
+    shop.start()
+    assert shop.plan().bake_s == 60
+
+
+def test_a_draft_does_not_replace_a_guard_that_changed_after_its_last_edit(shop):
+    shop.config("ann", "guard", "--bake", "20m", "--draft", "next")
+    shop.config("chief", "guard", "--bake", "2h")
+    assert "the guard has changed since" in shop.config("bob", "rollout start", "next", code=1)
+    assert f'store the guard of "{shop.shop}"' in shop.cairn["root"]("auth", "audit")
+    shop.config("ann", "guard", "--bake", "1h", "--draft", "next")
+    assert "another guard" in shop.config("bob", "publish", "next", "--dry-run")
+    shop.config("bob", "publish", "next")
+    assert shop.guard() == "bake 1h"
+
+
+def test_a_longer_bake_drops_the_stored_deadline(shop):
+    shop.config("ann", "guard", "--bake", "1m", "--deadline", "3m")
+    shop.start()
+    assert shop.plan().deadline_s == 180
+    shop.start("--bake", "10m")
+    assert not shop.plan().HasField("deadline_s")
 
 
 def test_a_rebase_keeps_the_guard_of_a_draft(shop):

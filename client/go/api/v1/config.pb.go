@@ -5396,7 +5396,7 @@ type ConfigDiff struct {
 	Inherited []*ConfigItemChange `protobuf:"bytes,7,rep,name=inherited,proto3" json:"inherited,omitempty"`
 	// Only for a draft: the further items that new parents or pins bring, and that nearer ones override at present.
 	Overridden []*ConfigItem `protobuf:"bytes,8,rep,name=overridden,proto3" json:"overridden,omitempty"`
-	// Only for a draft: it changes the namespace's guard. GetDraft returns the new one.
+	// Only for a draft or a dry run: it changes the namespace's guard. GetDraft returns a draft's.
 	GuardChanged *bool `protobuf:"varint,9,opt,name=guard_changed,json=guardChanged,proto3,oneof" json:"guard_changed,omitempty"`
 }
 

@@ -103,7 +103,8 @@ std::optional<UnmetRule> CheckFollowsGuard(const ProtectionFacts& facts, const P
   return UnmetRule{
       cover, "a release must be a rollout that follows the namespace's guard",
       absl::StrCat("cairn config rollout start ", facts.name, " ", change.draft, " --draft-revision ",
-                   change.reviewed_revision, ", or ask an editor to put another guard into the draft")};
+                   change.reviewed_revision,
+                   ", with no other option. Or ask an editor to put another guard into the draft")};
 }
 
 std::optional<UnmetRule> CheckNewGuard(const ProtectionFacts& facts, const ProtectedChange& change) {

@@ -200,6 +200,7 @@ void RolloutDesk::Judge(const ConfigNamespace& rollout, Led& led) {
   if (!reaches_members) led.missed_member_at = now;
   facts.has_fresh_counts = facts.has_fresh_counts && reaches_members;
   facts.may_lack_clients = now - led.missed_member_at < config_limits::kTakenForLost;
+  facts.has_older_members = kernel_.store().level() < storage::Level::kSafeChoices;
   facts.unreachable_groups = UnreachableGroups(catalog_, rollout);
   const auto check_heartbeats = [&](const WatchedService& name) {
     if (!name.service.empty() && sources_.has_overdue && sources_.has_overdue(name))

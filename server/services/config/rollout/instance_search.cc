@@ -1,50 +1,72 @@
 #include "server/services/config/rollout/instance_search.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/names/names.h"
 
 namespace cairn::server {
 
-std::vector<WatchedService> ServicesOf(const std::string& followed, std::vector<std::string> names) {
+std::vector<WatchedService> ServicesOf(const std::string& followed, const std::string& name) {
   const std::vector<std::string> parts = absl::StrSplit(followed, '/');
-  names.insert(names.begin(),
-               {parts.back(), absl::AsciiStrToLower(parts.back())});  // as Eureka's API stores it
+  if (parts.size() != 3) return {};
+  const std::string& given = name.empty() ? parts[2] : name;
   std::vector<WatchedService> services;
-  for (auto name = names.begin(); name != names.end(); ++name) {
-    if (name->empty() || std::find(names.begin(), name, *name) != name) continue;
-    if (parts.size() == 3 && parts[1] != kDefaultNamespace) services.push_back({parts[1], *name});
-    services.push_back({"", *name});
+  // Eureka's API stores a name in lower case, and Spring Cloud Consul replaces its punctuation.
+  for (const std::string& spelling : std::set<std::string>{
+           given, absl::AsciiStrToLower(given), absl::StrReplaceAll(given, {{"_", "-"}, {".", "-"}})}) {
+    if (parts[1] != kDefaultNamespace) services.push_back({parts[1], spelling});
+    services.push_back({"", spelling});
   }
   return services;
 }
 
 // An id alone proves nothing, because all services of a host may use its name. So the service must also have
-// the name of the application, or the name that the client gives itself.
-std::vector<InstanceName> InstanceNamesOf(const v1::RolloutGuard& guard, const RolloutClient& client) {
-  std::vector<std::string> ids = {std::string(client.instance_id)}, names = {std::string(client.name)};
+// the name that the client gives itself, or else that of the application.
+std::vector<InstanceName> InstanceNamesOf(const v1::RolloutGuard& guard, const RolloutClient& client,
+                                          Kernel& kernel) {
+  const std::string id(client.instance_id);
+  std::vector<std::string> own_ids = {id};
+  if (const auto& labels = client.identity.labels; labels.contains("cairn-instance"))
+    own_ids.push_back(labels.at("cairn-instance"));
+  std::vector<std::string> ids = own_ids;
+  std::string name(client.name);
   // The starter's id is HOST:NAME:PORT. Spring Cloud Consul registers NAME-PORT, which all hosts share.
-  if (client.name == "spring") {
-    const std::vector<std::string> parts = absl::StrSplit(ids.front(), ':');
-    names.clear();
-    if (parts.size() > 1) names = {parts[1], absl::AsciiStrToLower(parts[1])};
-    if (parts.size() == 3) {
-      const std::string port = parts[2].starts_with("pid-") ? "" : parts[2];
-      ids.push_back(absl::StrCat(parts[0], ":", port));
-      if (const auto& peer = client.identity.address; peer.has_value())
-        ids.push_back(absl::StrCat(absl::StripPrefix(peer->to_string(), "::ffff:"), ":", port));
-    }
+  if (const std::vector<std::string> parts = absl::StrSplit(id, ':'); name == "spring" && parts.size() > 1) {
+    name = parts[1];
+    const std::string port = parts.size() == 2 || parts[2].starts_with("pid-") ? "" : parts[2];
+    ids.push_back(absl::StrCat(parts[0], ":", port));
+    if (const auto& peer = client.identity.address; peer.has_value())
+      ids.push_back(absl::StrCat(absl::StripPrefix(peer->to_string(), "::ffff:"), ":", port));
   }
   std::vector<InstanceName> found;
-  const bool searches = guard.finds_services() && !client.only_fetches;
-  for (const WatchedService& service :
-       searches ? ServicesOf(client.name_space, std::move(names)) : std::vector{ServiceOf(guard)}) {
-    for (const std::string& id : ids) found.emplace_back(service, id);
+  const auto add = [&](const WatchedService& service) {
+    for (const std::string& each : ids) found.emplace_back(service, each);
+  };
+  if (!guard.finds_services() || client.caller == nullptr) {
+    add(ServiceOf(guard));
+    return found;
   }
+  // A client chooses its name, so it could otherwise probe services on which it has no right.
+  const std::string sibling = client.name_space.substr(0, client.name_space.rfind('/') + 1) + name;
+  for (const WatchedService& service : ServicesOf(client.name_space, name)) {
+    const auto may = [&](internal::Right right) {
+      return kernel.Allows(
+          *client.caller,
+          storage::Need::Service(right, NamespaceOrDefault(service.name_space), service.service));
+    };
+    if (!name.empty() &&
+        (may(internal::SERVICE_READ) || may(internal::SERVICE_WRITE) ||
+         kernel.Allows(*client.caller, storage::Need::Config(internal::CONFIG_READ, sibling))))
+      add(service);
+  }
+  ids = own_ids;
+  std::ranges::for_each(ServicesOf(client.name_space), add);
   return found;
 }
 

@@ -47,7 +47,7 @@ void CountCrash(const ConfigDeparture& crash, int change, ConfigRolloutProgress*
   memory.set_group(crash.group());
   if (crash.attempt() == ConfigDeparture::START_WITHOUT)
     return memory.set_crashed_without(memory.crashed_without() + change);
-  memory.set_crashes(memory.crashes() + change);
+  if (change > 0 || memory.crashes() > 0) memory.set_crashes(memory.crashes() + change);
   if (crash.attempt() == ConfigDeparture::APPLY) memory.set_apply_crashes(memory.apply_crashes() + change);
   if (crash.attempt() == ConfigDeparture::START) memory.set_start_crashes(memory.start_crashes() + change);
 }

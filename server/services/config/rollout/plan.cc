@@ -50,11 +50,15 @@ void ImplyLimits(v1::RolloutGuard* guard) {
   guard->set_lost_limit_is_implied(true);
 }
 
-absl::Status CheckLimitsOnFaults(const v1::RolloutGuard& guard) {
-  for (const double percent : {guard.max_lost_percent(), guard.max_unhealthy_percent()}) {
+absl::Status CheckLimits(const v1::RolloutGuard& guard) {
+  for (const double percent : {guard.max_rejected_percent(), guard.min_applied_percent(),
+                               guard.max_lost_percent(), guard.max_unhealthy_percent()}) {
     if (!(percent >= 0 && percent <= 100))
       return absl::InvalidArgumentError("the guard's percentages are 0 to 100");
   }
+  if (guard.min_applied_percent() > 0 &&
+      (guard.within_s() < 1 || guard.within_s() > config_limits::kMaxGuardWindowS))
+    return absl::InvalidArgumentError("the guard's min_applied_percent needs within_s: 1 to 86400 seconds");
   if (!guard.service().empty()) return CheckNames(guard.service_namespace(), guard.service());
   if (!LimitsUnhealthy(guard) && guard.service_namespace().empty()) return absl::OkStatus();
   return absl::InvalidArgumentError("a guard on unhealthy instances needs the name of their service");
@@ -74,10 +78,10 @@ absl::Status CompletePlan(v1::RolloutPlan* plan) {
         "a step's deadline must be at least 30 seconds above its bake and its time to apply, and at most 30 "
         "days");
   if ((plan->repair() || plan->requires_restart()) && plan->bake_s() == 0)
-    return absl::InvalidArgumentError("repair and requires_restart need a bake");
+    return absl::InvalidArgumentError("a repair, and a demand for a restart, need a bake");
   ImplyLimits(plan->mutable_guard());
   if (plan->bake_s() > 0) CompleteSteps(plan);
-  absl::Status status = CheckLimitsOnFaults(plan->guard());
+  absl::Status status = CheckLimits(plan->guard());
   status.Update(CompleteMetrics(plan));
   status.Update(RolloutSelection::Of(*plan).status());
   return status;

@@ -331,8 +331,8 @@ internal::ConfigRunCounts RolloutRuns::CountAlone(const ConfigNamespace& rollout
                                                   const RolloutClient& client) {
   Rollout& state = Of(rollout);
   RolloutRun run{client.opened_at, client.is_start, !client.is_start, client.only_fetches};
-  InstanceName found;
-  run.Observe(rollout, client, InstanceOf(rollout, client, found), loop_.Now());
+  Client record;
+  run.Observe(rollout, client, InstanceOf(rollout, client, record), loop_.Now());
   internal::ConfigRunCounts counts;
   counts.set_group(ConfigGroupHash(client.name_space));
   run.Count(rollout.span_s(), loop_.Now(), /*is_forgiven=*/false, counts);
@@ -362,7 +362,7 @@ std::pair<RolloutRuns::Client&, RolloutRun&> RolloutRuns::Follow(const ConfigNam
                                                             client.only_fetches})
                         .first->second;
   run.resumes_from_before = client.resumes_from != 0 && client.resumes_from < rollout.head.rollout().id();
-  const std::optional<InstanceHealth> health = InstanceOf(rollout, client, record.found);
+  const std::optional<InstanceHealth> health = InstanceOf(rollout, client, record);
   run.Observe(rollout, client, health, now);
   state.had_clients = state.had_clients || client.is_selected ||
                       rollout.selection->ShareOf(rollout.head.rollout().step(), client.identity) > 0;
@@ -469,14 +469,17 @@ std::optional<InstanceHealth> RolloutRuns::HealthAt(const InstanceName& name) co
 }
 
 std::optional<InstanceHealth> RolloutRuns::InstanceOf(const ConfigNamespace& rollout,
-                                                      const RolloutClient& client,
-                                                      InstanceName& found) const {
+                                                      const RolloutClient& client, Client& record) const {
   // A fetcher's address can pass to another instance.
-  if (const auto health = client.only_fetches ? std::nullopt : HealthAt(found)) return health;
-  for (InstanceName& name : InstanceNamesOf(rollout.guard, client)) {
+  if (const auto health = client.only_fetches ? std::nullopt : HealthAt(record.found)) return health;
+  // Most instances appear soon after their client, so the search slows down for an old one.
+  const absl::Duration now = loop_.Now();
+  if (now < record.next_search && record.found.second.empty()) return std::nullopt;
+  record.next_search = now + std::min((now - client.opened_at) / 5, absl::Seconds(5));
+  for (InstanceName& name : InstanceNamesOf(rollout.guard, client, kernel_)) {
     const std::optional<InstanceHealth> health = HealthAt(name);
     if (!health.has_value()) continue;
-    found = std::move(name);
+    record.found = {std::move(name.first), health->id.empty() ? name.second : health->id};
     return health;
   }
   return std::nullopt;

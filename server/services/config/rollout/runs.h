@@ -4,7 +4,7 @@
 // A member cannot know whether a client has died or has moved. So it names the departure in its totals, the
 // member that serves the client now answers in its own totals, and the leader decides.
 //
-// Thread safety: the core loop's thread. The loop outlives the object.
+// Thread safety: the core loop's thread. The kernel outlives the object.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_RUNS_H_
 #define CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_RUNS_H_
 
@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
-#include "server/loop/ports.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/services/config/rollout/instance_search.h"
 #include "server/services/config/rollout/run.h"
 
@@ -26,7 +26,8 @@ namespace cairn::server {
 
 class RolloutRuns final : public RolloutObserver {
  public:
-  RolloutRuns(Loop& loop, FindInstanceHealth find) : loop_(loop), find_instance_(std::move(find)) {}
+  RolloutRuns(MemberKernel& kernel, FindInstanceHealth find)
+      : kernel_(kernel), find_instance_(std::move(find)) {}
 
   void OnTarget(const ConfigNamespace& rollout, const RolloutClient& client) override {
     Follow(rollout, client);
@@ -57,6 +58,7 @@ class RolloutRuns final : public RolloutObserver {
     std::map<uint64_t, RolloutRun> runs;
     std::string id;      // as in RolloutClient::instance_id
     InstanceName found;  // where its instance was last
+    absl::Duration next_search = -absl::InfiniteDuration();
     uint64_t group = 0, counted = 0;
     bool may_be_named = false;  // A reader of the rollout may have no right on a child.
     std::optional<absl::Duration> had_target_at;
@@ -84,13 +86,13 @@ class RolloutRuns final : public RolloutObserver {
   class Tally;
 
   std::optional<InstanceHealth> HealthAt(const InstanceName& name) const;
-  // Sets `found` if the client has an instance.
   std::optional<InstanceHealth> InstanceOf(const ConfigNamespace& rollout, const RolloutClient& client,
-                                           InstanceName& found) const;
+                                           Client& record) const;
   Rollout& Of(const ConfigNamespace& rollout);
   std::pair<Client&, RolloutRun&> Follow(const ConfigNamespace& rollout, const RolloutClient& client);
 
-  Loop& loop_;
+  MemberKernel& kernel_;
+  Loop& loop_ = kernel_.loop();
   const FindInstanceHealth find_instance_;
   std::map<int64_t, Rollout> rollouts_;  // by id
   // A run can close just before a rollout begins, or at another member than the one that it has left.

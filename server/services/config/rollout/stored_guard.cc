@@ -48,8 +48,8 @@ v1::ConfigGuard ParseGuard(const std::string& stored) {
 
 v1::RolloutPlan PlanOfGuard(const v1::ConfigGuard& guard, const v1::RolloutPlan& asked, uint32_t min_bake_s) {
   v1::RolloutPlan plan = guard.plan();
-  if (plan.steps().empty() && plan.bake_s() == 0) plan.set_bake_s(kDefaultBakeS);
-  plan.set_bake_s(std::max(plan.bake_s(), min_bake_s));
+  const uint32_t stored_bake_s = plan.steps().empty() && plan.bake_s() == 0 ? kDefaultBakeS : plan.bake_s();
+  plan.set_bake_s(std::max(stored_bake_s, min_bake_s));
   if (!asked.steps().empty()) plan.clear_steps();
   // Whoever names steps and no bake wants to promote by hand. A clock would carry a trial to all clients.
   if (!asked.steps().empty() && asked.bake_s() == 0) {
@@ -69,19 +69,25 @@ v1::RolloutPlan PlanOfGuard(const v1::ConfigGuard& guard, const v1::RolloutPlan&
   if (!own.service().empty()) limits.clear_service_namespace();
   RemoveMetrics(/*are_shared=*/true, own, limits);
   plan.MergeFrom(asked);
+  // The stored deadline was chosen for the stored bake.
+  if (plan.bake_s() > stored_bake_s && !asked.has_deadline_s()) plan.clear_deadline_s();
   return plan;
 }
 
-// Other steps or limits may be better or worse, so every such change counts.
+// Other steps or limits may be better or worse, so every such change counts. So does a clock in place of a
+// person.
 bool Weakens(v1::RolloutPlan after, v1::RolloutPlan before) {
-  after.set_bake_s(std::min(after.bake_s(), before.bake_s()));
-  RemoveMetrics(/*are_shared=*/false, before.guard(), *after.mutable_guard());
   if (before.requires_restart() && !after.requires_restart()) return true;
+  if (before.bake_s() > 0) after.set_bake_s(std::min(after.bake_s(), before.bake_s()));
+  RemoveMetrics(/*are_shared=*/false, before.guard(), *after.mutable_guard());
   for (v1::RolloutPlan* plan : {&after, &before}) {
     plan->clear_requires_restart();
     plan->clear_deadline_s();
+    CompletePlan(plan).IgnoreError();  // Spelling out a default changes nothing.
   }
-  return !google::protobuf::util::MessageDifferencer::Equals(after, before);
+  google::protobuf::util::MessageDifferencer differencer;
+  differencer.TreatAsSet(v1::RolloutGuard::GetDescriptor()->FindFieldByName("metrics"));
+  return !differencer.Compare(after, before);
 }
 
 }  // namespace cairn::server

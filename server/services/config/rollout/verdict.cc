@@ -72,8 +72,8 @@ class ClientJudge {
     if (std::string why = JudgeOwnLimits(); !why.empty()) return {RolloutVerdict::kAborts, std::move(why)};
     RolloutVerdict worst = JudgeTogether();
     for (auto& [hash, group] : groups_.by_hash) {
-      if (rollout_.bake_s == 0 && facts_.step_age > kTimeToKeepSize)
-        group.memory.set_size(std::min(group.memory.size(), group.counts.clients()));
+      if (rollout_.bake_s == 0 && (facts_.step_age > kTimeToKeepSize || facts_.has_older_members))
+        FollowFleet(hash, group);
       RolloutVerdict verdict = group.IsReached() && !facts_.unreachable_groups.contains(hash)
                                    ? JudgeGroup(hash, group)
                                    : RolloutVerdict();
@@ -133,6 +133,15 @@ class ClientJudge {
     if (rollout_.judges_crashes || limit.empty()) return "";
     return absl::StrCat(sum_.lost(), " of ", sum_.reached(), " clients were lost on ", release_,
                         ", and at most ", limit, " may be", Named(sum_.lost_ids(), sum_.lost()));
+  }
+
+  // Forgets the clients that have closed, and the crashes that have been replaced.
+  void FollowFleet(uint64_t hash, RolloutGroup& group) {
+    internal::ConfigRunMemory& memory = group.memory;
+    const uint32_t clients = group.counts.clients();
+    memory.set_size(
+        std::min(memory.size(), clients + memory.crashes() + undecided_[{hash, ConfigDeparture::NONE}]));
+    memory.set_crashes(std::min(memory.crashes(), Surplus(memory.size(), clients)));
   }
 
   RolloutVerdict JudgeTogether() const {

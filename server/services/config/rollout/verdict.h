@@ -34,6 +34,7 @@ struct RolloutFacts {
   bool has_fresh_counts = false;  // The members with clients have counted with the present step and canaries.
   bool hears_all_members = false;  // So have the members without clients.
   bool may_lack_clients = false;   // A member was away just now, so its clients may not be counted anywhere.
+  bool has_older_members = false;  // Those of b733c23 count no namespaces without a bake.
   bool has_overdue_instances = false;  // The registry delays expiries in a service that the guard watches.
   MetricFacts metrics = {};
 };

@@ -10,7 +10,7 @@ namespace cairn::server {
 ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, const ConfigOptions& options)
     : store_(kernel, *this, options.wall_clock_ms),
       secrets_(kernel, options.secret_keys),
-      runs_(kernel.loop(), options.find_instance),
+      runs_(kernel, options.find_instance),
       fetchers_(kernel.loop(), store_.catalog(), runs_, options.visit_instances),
       watches_(
           TableWatches::PortsOf(kernel), store_.catalog(), views_, secrets_,

@@ -29,6 +29,10 @@ std::string SecurityEventOf(const ConfigCommand& command) {
     return absl::StrCat("emergency in ", QuoteName(command.namespace_()), ": ",
                         QuoteName(command.clearance().emergency().reason()));
   }
+  if (command.publish().has_guard()) {
+    return absl::StrCat(command.publish().guard().empty() ? "remove" : "store", " the guard of ",
+                        QuoteName(command.namespace_()));
+  }
   if (!command.has_protect()) return "";
   std::string event = absl::StrCat("protect ", QuoteName(command.namespace_()),
                                    command.protect().review() ? ": review" : ": no review", ", bake ",

@@ -9,6 +9,7 @@
 #include "common/message_text.h"
 #include "common/names/names.h"
 #include "common/refused_part.h"
+#include "google/protobuf/util/message_differencer.h"
 #include "server/services/config/mistakes.h"
 #include "server/services/config/names.h"
 #include "server/services/config/release_check.h"
@@ -47,13 +48,6 @@ struct Planner : PlanSources {
     return rights.IsAuthOn() && !rights.NewParents(name, {parents.begin(), parents.end()}).empty();
   }
 
-  bool SetsOnlyGuard() const {
-    const v1::ConfigEdit& edit = *wish.edit;
-    return edit.has_guard() && edit.set().empty() && edit.remove().empty() && !edit.clear() &&
-           !edit.has_parents() && !edit.has_schema() && !wish.command.has_draft() &&
-           !wish.command.abort_rollout() && !wish.rollout.has_value();
-  }
-
   absl::Status CheckRight() {
     absl::Status status = rights.CheckRight(wish.caller, wish.right, name);
     // Later rollouts need no right on the service that a guard names, so its author does.
@@ -73,6 +67,22 @@ struct Planner : PlanSources {
                      " ", wish.command.draft()));
   }
 
+  bool ChangesGuard() const {
+    return wish.edit->has_guard() && !google::protobuf::util::MessageDifferencer::Equals(
+                                         wish.edit->guard(), ParseGuard(plan.head.guard()));
+  }
+
+  absl::Status CheckGuardIsAsDrafted() {
+    if (!wish.command.has_draft() || plan.head.guard_revision() < wish.draft.revision() || !ChangesGuard())
+      return absl::OkStatus();
+    return absl::AbortedError(absl::StrCat(name,
+                                           ": the guard has changed since the draft's last edit, and the "
+                                           "draft would replace it. Set it again with "
+                                           "cairn config guard ",
+                                           name, " --draft ", wish.command.draft(),
+                                           ", and review the draft again"));
+  }
+
   absl::Status CheckBaseIsCurrent() {
     plan.head = store.catalog().HeadOf(name);
     const uint64_t current = plan.head.current();
@@ -87,7 +97,7 @@ struct Planner : PlanSources {
   }
 
   absl::Status CheckNoRolloutRuns() {
-    if (!storage::RolloutRuns(plan.head) || wish.command.abort_rollout() || SetsOnlyGuard())
+    if (!storage::RolloutRuns(plan.head) || wish.command.abort_rollout() || wish.SetsOnlyGuard())
       return absl::OkStatus();
     const internal::ConfigRolloutRecord& rollout = plan.head.rollout();
     return absl::FailedPreconditionError(absl::StrCat(
@@ -122,7 +132,7 @@ struct Planner : PlanSources {
       if (wish.has_clients.value_or(false)) facts.is_unread_and_new = false;
       more.set_had_readers(plan.head.current() == 0 && !facts.is_unread_and_new);
       protections.JudgeNewParents(facts, plan.before, plan.after, &change, &more);
-      CompareGuards(&change);
+      CompareGuards(DemandsOf(facts).min_bake_s(), &change);
       change.editors = protections.EditorsOf(name, change.draft);
       protections.CompareWithHistory(wish.caller, name, plan.before, plan.after, &change);
       Warn(plan, protections.WarnOfNewParents(facts, plan.after));
@@ -226,6 +236,7 @@ struct Planner : PlanSources {
     CollectHeirs();
     if (has_schema || !plan.heirs.empty()) OpenSecretsForSchema();
     if (wish.dry_run) Preview();
+    plan.changes_guard = ChangesGuard();
     plan.document_warnings = wish.document_warnings;
     plan.is_slow =
         has_schema || !plan.heirs.empty() || (!plan.document_warnings.has_value() && HasDocuments(plan.edit));
@@ -300,14 +311,16 @@ struct Planner : PlanSources {
     });
   }
 
-  void CompareGuards(ProtectedChange* change) const {
+  void CompareGuards(uint32_t min_bake_s, ProtectedChange* change) const {
     const v1::ConfigGuard before = ParseGuard(plan.head.guard());
     const v1::ConfigGuard& after = wish.edit->has_guard() ? wish.edit->guard() : before;
     const v1::RolloutPlan guarded = PlanOfGuard(after);
-    // Without a guard, a release needs no rollout.
-    change->weakens_guard = (before.has_plan() && !after.has_plan()) || Weakens(guarded, PlanOfGuard(before));
+    // Without a guard, a release needs no rollout. A folder removes a guard that has its name.
+    change->weakens_guard = (before.has_plan() && !after.has_plan()) || after.folder() != before.folder() ||
+                            Weakens(guarded, PlanOfGuard(before));
     if (after.plan().bake_s() > 0 || !after.plan().steps().empty()) change->guard_bake_s = guarded.bake_s();
-    change->evades_guard = after.has_plan() && (!wish.rollout.has_value() || Weakens(*wish.rollout, guarded));
+    change->evades_guard = after.has_plan() && (!wish.rollout.has_value() ||
+                                                Weakens(*wish.rollout, PlanOfGuard(after, {}, min_bake_s)));
   }
 
   // False during the upgrade from the previous release.
@@ -446,6 +459,12 @@ struct Planner : PlanSources {
 
 }  // namespace
 
+bool PublicationWish::SetsOnlyGuard() const {
+  return edit->has_guard() && edit->set().empty() && edit->remove().empty() && !edit->clear() &&
+         !edit->has_parents() && !edit->has_schema() && !command.has_draft() && !command.abort_rollout() &&
+         command.steps() == 0;
+}
+
 // Publisher has checked the request's form, a rollout's plan and their rights before. Afterwards, the checks
 // of every write apply, such as quotas, and so does the limit on the history.
 PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& wish) {
@@ -459,10 +478,11 @@ PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& w
     return MustCountClients{};
 
   constexpr absl::Status (Planner::* kSteps[])() = {
-      &Planner::CheckRight,          // The caller may publish in this namespace.
-      &Planner::CheckDraftRevision,  // The draft is as the caller has reviewed it.
-      &Planner::CheckBaseIsCurrent,  // Nobody has published since the caller or the draft began.
-      &Planner::CheckNoRolloutRuns,  // Or the caller aborts it.
+      &Planner::CheckRight,             // The caller may publish in this namespace.
+      &Planner::CheckDraftRevision,     // The draft is as the caller has reviewed it.
+      &Planner::CheckBaseIsCurrent,     // Nobody has published since the caller or the draft began.
+      &Planner::CheckGuardIsAsDrafted,  // Nor has anybody changed a guard that the draft replaces.
+      &Planner::CheckNoRolloutRuns,     // Or the caller aborts it.
       &Planner::ComposeRelease,      // Its sources exist, and its secrets are not blank and can be encrypted.
       &Planner::CheckProtection,     // It has the review and the bake that it needs, or is exempt.
       &Planner::CheckSize,           // The items and bytes fit one release.
@@ -486,8 +506,7 @@ PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& w
       Planner::CheckProtectionOfDryRun,
   };
   // The current release stays, also if it was forced past its schema.
-  if (planner.SetsOnlyGuard())
-    plan->last_checks = {Planner::CheckRulesOfLog, Planner::CheckProtectionOfDryRun};
+  if (wish.SetsOnlyGuard()) plan->last_checks = {Planner::CheckRulesOfLog, Planner::CheckProtectionOfDryRun};
   return plan;
 }
 

@@ -20,6 +20,9 @@ namespace cairn::server {
 
 // What a caller wants to publish, and what the Publisher has learned for it so far.
 struct PublicationWish {
+  // Such a publication makes no release.
+  bool SetsOnlyGuard() const;
+
   Caller caller = Caller::Anonymous();
   internal::Right right = internal::CONFIG_PUBLISH;  // CONFIG_DRAFT for the dry run of a drafter
   std::string name;
@@ -56,6 +59,7 @@ struct PublicationPlan {
   absl::Status protection_refusal;         // of a dry run
   std::vector<std::string> older_secrets;  // as in PublishResponse
   std::vector<std::string> warnings;
+  bool changes_guard = false;
   absl::StatusOr<internal::ConfigResult> preview = internal::ConfigResult();  // of a dry run
 
   // The plan holds only after RunLastChecks(). If `is_slow`, call that beside the loop.

@@ -148,7 +148,7 @@ Config::Checked Publisher::Then(const CallPtr& call, void (Publisher::*next)(con
 
 void Publisher::Authorize(const CallPtr& call) {
   rights_.Authorize(call->caller, call->Needs(), call->edit->ByteSizeLong(),
-                    Then(call, call->command.steps() == 0 ? &Publisher::Enqueue : &Publisher::CatchUp));
+                    Then(call, call->command.steps() == 0 ? &Publisher::TryMetrics : &Publisher::CatchUp));
 }
 
 void Publisher::PlanRollout(const CallPtr& call) {
@@ -173,6 +173,11 @@ void Publisher::PlanRollout(const CallPtr& call) {
 }
 
 void Publisher::TryMetrics(const CallPtr& call) {
+  // A stored query that cannot run would refuse all later rollouts.
+  if (call->SetsOnlyGuard()) {
+    call->census.plan = PlanOfGuard(call->edit->guard());
+    CompletePlan(&call->census.plan).IgnoreError();  // CheckGuardOfEdit() has passed it.
+  }
   if (call->census.plan.guard().metrics().empty()) return Enqueue(call);
   // A query can read any number of Prometheus, so a drafter's dry run must not run it.
   if (!store_.kernel().Allows(call->caller, storage::Need::Config(internal::CONFIG_ROLLOUT, call->name))) {
@@ -305,6 +310,7 @@ void Publisher::ShowPlan(const CallPtr& call) {
   }
   v1::ConfigDiff& diff = *response.mutable_diff();
   AddDifference(plan.before, plan.after, &diff);
+  if (plan.changes_guard) diff.set_guard_changed(true);
   diff.set_from(plan.head.current());
   diff.set_to(response.release().number());
   const absl::Status shown = secrets_.Show(call->caller, call->secret_mode, call->name, &diff);
@@ -316,7 +322,7 @@ v1::PublishResponse Publisher::ResponseFor(const Call& call, const internal::Con
   *response.mutable_release() = ShownRelease(store_.releases(), call.name, result.head(), result.release());
   response.set_unchanged(result.unchanged());
   response.mutable_warnings()->Assign(call.warnings.begin(), call.warnings.end());
-  if (!result.unchanged())
+  if (!result.unchanged() || call.SetsOnlyGuard())
     response.mutable_warnings()->Add(call.rollout_warnings.begin(), call.rollout_warnings.end());
   response.mutable_older_secrets()->Assign(call.older_secrets.begin(), call.older_secrets.end());
   return response;

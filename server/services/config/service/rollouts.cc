@@ -20,6 +20,8 @@ using storage::Revision;
 
 namespace {
 
+using Move = internal::ConfigRolloutMove;
+
 // A child's client is described as "ID of NAMESPACE: REASON" (RolloutRuns). An id can be any text,
 // so every " of " counts.
 bool NamesHiddenConfig(const std::string& rejection, const Visible& visible) {
@@ -52,10 +54,8 @@ void HideChildren(const Visible& visible, v1::Rollout* rollout) {
 }
 
 // Returns why the move does not fit the rollout that runs.
-absl::Status CheckMove(const ConfigNamespace& name_space, internal::ConfigRolloutMove::Kind kind,
-                       const MoveTerms& terms) {
+absl::Status CheckMove(const ConfigNamespace& name_space, Move::Kind kind, const MoveTerms& terms) {
   const std::optional<uint32_t> from_step = terms.from_step;
-  using Move = internal::ConfigRolloutMove;
   const internal::ConfigRolloutRecord& rollout = name_space.head.rollout();
   const uint32_t step = rollout.step();
   if (from_step.has_value() && *from_step != step) {
@@ -91,6 +91,15 @@ absl::Status CheckMove(const ConfigNamespace& name_space, internal::ConfigRollou
   return absl::OkStatus();
 }
 
+template <typename Request>
+Move AskedMove(const Request& request, Move::Kind kind) {
+  Move move;
+  move.set_kind(kind);
+  move.set_id(request.id());
+  move.set_author(request.author());
+  return move;
+}
+
 }  // namespace
 
 Rollouts::Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secrets,
@@ -114,12 +123,8 @@ Rollouts::Rollouts(ConfigStore& store, ConfigRights& rights, const Secrets& secr
 
 void Rollouts::PromoteRollout(const Caller& caller, const v1::PromoteRolloutRequest& request,
                               Done<v1::GetRolloutResponse> done) {
-  internal::ConfigRolloutMove move;
-  move.set_kind(request.complete() ? internal::ConfigRolloutMove::COMPLETE
-                                   : internal::ConfigRolloutMove::PROMOTE);
-  move.set_id(request.id());
-  move.set_author(request.author());
-  MoveRollout(caller, request.namespace_(), std::move(move),
+  MoveRollout(caller, request.namespace_(),
+              AskedMove(request, request.complete() ? Move::COMPLETE : Move::PROMOTE),
               {request.has_step() ? std::optional(request.step()) : std::nullopt, request.force(),
                request.has_emergency() ? std::optional(request.emergency()) : std::nullopt},
               std::move(done));
@@ -127,25 +132,19 @@ void Rollouts::PromoteRollout(const Caller& caller, const v1::PromoteRolloutRequ
 
 void Rollouts::PauseRollout(const Caller& caller, const v1::PauseRolloutRequest& request,
                             Done<v1::GetRolloutResponse> done) {
-  internal::ConfigRolloutMove move;
-  move.set_kind(request.resume() ? internal::ConfigRolloutMove::RESUME : internal::ConfigRolloutMove::PAUSE);
-  move.set_id(request.id());
-  move.set_author(request.author());
-  MoveRollout(caller, request.namespace_(), std::move(move), {}, std::move(done));
+  MoveRollout(caller, request.namespace_(), AskedMove(request, request.resume() ? Move::RESUME : Move::PAUSE),
+              {}, std::move(done));
 }
 
 void Rollouts::AbortRollout(const Caller& caller, const v1::AbortRolloutRequest& request,
                             Done<v1::GetRolloutResponse> done) {
-  internal::ConfigRolloutMove move;
-  move.set_kind(internal::ConfigRolloutMove::ABORT);
-  move.set_id(request.id());
-  move.set_author(request.author());
+  Move move = AskedMove(request, Move::ABORT);
   move.set_reason(request.reason());
   MoveRollout(caller, request.namespace_(), std::move(move), {}, std::move(done));
 }
 
-void Rollouts::MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
-                           MoveTerms terms, Done<v1::GetRolloutResponse> done) {
+void Rollouts::MoveRollout(const Caller& caller, const std::string& name, Move move, MoveTerms terms,
+                           Done<v1::GetRolloutResponse> done) {
   absl::Status status = CheckConfigText("author", move.author(), config_limits::kAuthorBytes);
   if (status.ok()) status = CheckConfigText("reason", move.reason(), config_limits::kReasonBytes);
   if (status.ok()) status = CheckEmergencyReason(terms.emergency.has_value(), terms.emergency.value_or(""));
@@ -168,9 +167,7 @@ void Rollouts::MoveRollout(const Caller& caller, const std::string& name, intern
     ConfigCommand command;
     command.set_namespace_(name);
     *command.mutable_move_rollout() = move;
-    if (move.kind() != internal::ConfigRolloutMove::PROMOTE &&
-        move.kind() != internal::ConfigRolloutMove::COMPLETE)
-      return command;
+    if (move.kind() != Move::PROMOTE && move.kind() != Move::COMPLETE) return command;
     const v1::Rollout shown = ShownRollout(store_.catalog(), name, name_space->head);
     if (const std::string concern = shown.rejected() > 0 ? "clients rejected it" : shown.concern();
         !concern.empty())

@@ -86,5 +86,22 @@ TEST_F(RolloutByHandTest, AFleetThatShrinksAnHourLaterAbortsNothing) {
   EXPECT_TRUE(Runs());
 }
 
+TEST_F(RolloutByHandTest, ClientsThatDieAnHourLaterAbortButEarlierCrashesAreForgotten) {
+  Pass(3600);
+  for (const char* id : {"c0", "c1", "c2"}) {
+    Join(id, "second");
+    Pass(300);
+  }
+  for (const char* id : {"c4", "c5"}) {
+    SayClosing(id);
+    clients_.erase(id);
+  }
+  Pass(400);
+  ASSERT_TRUE(Runs()) << Rollout().reason();
+  clients_.clear();
+  Pass(200);
+  EXPECT_THAT(Rollout().reason(), HasSubstr("4 of 4 clients were lost"));
+}
+
 }  // namespace
 }  // namespace cairn::server
