@@ -48,11 +48,11 @@ def shop_of(java_for, tmp_path_factory):
     """Gives an application that has not started yet. Its log is printed at its end."""
 
     @contextlib.contextmanager
-    def make(boot, tenant, members, properties=None):
+    def make(boot, tenant, members, properties=None, maven=()):
         urls = ",".join(member.flag("listen-spring-config-urls") for member in members)
         folder = tmp_path_factory.mktemp("shop")
         application = Application(
-            [*java_for(boot), "shop.Shop"], folder, tenant, {"cairn.urls": urls, **(properties or {})}
+            [*java_for(boot, *maven), "shop.Shop"], folder, tenant, {"cairn.urls": urls, **(properties or {})}
         )
         try:
             yield application
