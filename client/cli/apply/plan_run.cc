@@ -251,7 +251,8 @@ class PlanRunner {
 }  // namespace
 
 bool MayKeepGuard(const absl::Status& refusal) {
-  return absl::IsPermissionDenied(refusal) || absl::IsFailedPrecondition(refusal);
+  return absl::IsPermissionDenied(refusal) || absl::IsFailedPrecondition(refusal) ||
+         absl::IsResourceExhausted(refusal);
 }
 
 std::string WarningOnGuard(const absl::Status& refusal) {
