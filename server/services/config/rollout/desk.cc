@@ -93,7 +93,10 @@ void RolloutDesk::Count(const ConfigNamespace& rollout) {
   totals.set_answer(rollout.RolloutProgress().question());
   // Compare with the log, because an earlier proposal may have been lost.
   const auto known = rollout.totals.find(totals.member_id());
-  if (known == rollout.totals.end() || known->second.SerializeAsString() != totals.SerializeAsString())
+  // The leader names canaries as soon as it has heard all members, also those without clients.
+  if (known == rollout.totals.end()
+          ? !SaysNothing(totals) || totals.had_clients() || rollout.guard.names_canaries()
+          : known->second.SerializeAsString() != totals.SerializeAsString())
     Propose(rollout, std::move(totals));
 }
 

@@ -163,7 +163,9 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   const bool has_trouble = verdict.kind == RolloutVerdict::kHasTrouble;
   progress.set_concern(has_trouble ? verdict.why : verdict.metrics.why);
   progress.set_concerned_group(has_trouble ? verdict.group : 0);
-  EnterStep(name_space.head.rollout().step(), &progress);
+  // An idle step by hand writes nothing.
+  if (conditions.deadline > absl::ZeroDuration() || !progress.concern().empty())
+    EnterStep(name_space.head.rollout().step(), &progress);
   if (name_space.bake_s > 0) decision.move = Bake(name_space, conditions, &progress);
   if (conditions.deadline > absl::ZeroDuration() && !decision.move.has_value())
     decision.move = WatchDeadline(name_space, conditions, &progress);

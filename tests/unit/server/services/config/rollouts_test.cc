@@ -35,6 +35,15 @@ TEST_F(ConfigServiceTest, ARolloutGivesItsTargetToThoseItSelectsStepByStep) {
   EXPECT_EQ(Rollout().state(), cairn::v1::ROLLOUT_STATE_COMPLETED);
 }
 
+TEST_F(ConfigServiceTest, ARolloutByHandWithoutClientsWritesNothing) {
+  MustPublish(Set({{"a", "1"}}));
+  StartRollout(Set({{"a", "2"}}), ByLabel({"early", "late"}));
+  ASSERT_TRUE(Promote().ok());
+  const int proposals = kernel_.proposals();
+  Pass(absl::Seconds(60));
+  EXPECT_EQ(kernel_.proposals(), proposals);
+}
+
 TEST_F(ConfigServiceTest, AnAbortGivesEverybodyTheBaseAgain) {
   MustPublish(Set({{"a", "1"}}));
   Client client;
