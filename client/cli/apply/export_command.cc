@@ -50,8 +50,9 @@ absl::StatusOr<std::vector<Release>> FetchReleases(Session& session, const std::
     if (!release.ok()) return release.status();
     releases[at] = std::move(*release);
     absl::StatusOr<v1::ConfigGuard> guard = FetchGuard(config, *listing, names[at]);
-    if (guard.ok()) releases[at].guard = *std::move(guard);
-    return guard.status();
+    if (!guard.ok()) return guard.status();
+    releases[at].guard = *std::move(guard);
+    return absl::OkStatus();
   });
   if (!status.ok()) return status;
   std::erase_if(releases, [](const Release& release) { return release.details.number() == 0; });

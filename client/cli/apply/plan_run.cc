@@ -131,7 +131,7 @@ class PlanRunner {
   }
 
   absl::Status StoreGuard(Step* step) {
-    const absl::Status status = PublishStep(session_, step, options_, {}, /*dry_run=*/false).status();
+    absl::Status status = PublishStep(session_, step, options_, {}, /*dry_run=*/false).status();
     if (!MayKeepGuard(status)) return status;
     step->outcome = Step::Outcome::kSkipped;
     step->problem = WarningOnGuard(status);
