@@ -144,7 +144,8 @@ def test_the_client_that_rejects_a_rollout_comes_first_and_no_zero_is_red(consol
     clients = [f"web-{number:02}" for number in range(60)]
     for client in clients:
         watch("config", namespace=name, id=client)
-    calls.publish(name, {"k": "2"}, rollout={"steps": [{"selectors": [{"percent": 100}]}]})
+    plan = {"steps": [{"selectors": [{"percent": 100}]}], "guard": {"maxRejected": 1}}
+    calls.publish(name, {"k": "2"}, rollout=plan)
     console.open("rollout", namespace=name)
     console.expect("60 watching", "0 of 60 selected clients")
     grey = console.script(COLOUR, "Applied")
