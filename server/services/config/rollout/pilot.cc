@@ -164,10 +164,11 @@ RolloutPilot::Decision RolloutPilot::Look(const ConfigNamespace& name_space, con
   progress.set_concern(has_trouble ? verdict.why : verdict.metrics.why);
   progress.set_concerned_group(has_trouble ? verdict.group : 0);
   // An idle step by hand writes nothing.
-  if (conditions.deadline > absl::ZeroDuration() || !progress.concern().empty())
+  const bool has_deadline = conditions.deadline > absl::ZeroDuration();
+  if (name_space.bake_s > 0 || has_deadline || !progress.concern().empty())
     EnterStep(name_space.head.rollout().step(), &progress);
   if (name_space.bake_s > 0) decision.move = Bake(name_space, conditions, &progress);
-  if (conditions.deadline > absl::ZeroDuration() && !decision.move.has_value())
+  if (has_deadline && !decision.move.has_value())
     decision.move = WatchDeadline(name_space, conditions, &progress);
   if (IsWorthANote(noted, progress, name_space.bake_s)) {
     progress.set_serial(noted.serial() + 1);

@@ -94,7 +94,7 @@ void ImplyLimitOnHealth(v1::RolloutGuard* guard) {
 }
 
 absl::Duration DeadlineOf(const ConfigNamespace& rollout) {
-  if (rollout.deadline_s > 0 || rollout.bake_s == 0) return absl::Seconds(rollout.deadline_s);
+  if (rollout.deadline_s > 0 || !rollout.guard.names_canaries()) return absl::Seconds(rollout.deadline_s);
   return absl::Seconds(std::max(3 * rollout.bake_s, rollout.guard.within_s())) + absl::Minutes(10);
 }
 

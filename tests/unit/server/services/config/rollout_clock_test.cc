@@ -74,16 +74,22 @@ TEST_F(RolloutClockTest, WithoutAClientTheClockStandsAndNothingIsWritten) {
   EXPECT_EQ(Rollout().step(), 1U);
 }
 
-TEST_F(RolloutClockTest, AStepOfAnEarlierReleaseWhoseHashSelectsNobodyEndsAtItsDeadline) {
+TEST_F(RolloutClockTest, AStepOfAnEarlierReleaseWhoseHashSelectsNobodyWaitsForAPerson) {
   JoinSeveral(3);
   v1::RolloutPlan plan;
   plan.set_bake_s(60);
   plan.add_steps()->add_selectors()->set_percent(0.01);
   Start(plan);
-  Pass(700);
+  Pass(800);
+  EXPECT_EQ(Rollout().state(), v1::ROLLOUT_STATE_RUNNING) << "an upgrade must give it no deadline";
   EXPECT_EQ(Rollout().selected(), 0U);
+  EXPECT_EQ(Rollout().step(), 0U);
+  EXPECT_NE(Rollout().wait(), v1::ROLLOUT_WAIT_UNSPECIFIED);
+  ASSERT_TRUE(Promote().ok());
+  Pass(1);
+  for (const auto& [id, client] : clients_) Report(id, client.version);
   Pass(100);
-  EXPECT_THAT(Rollout().reason(), HasSubstr("step 1 did not end within 13m"));
+  EXPECT_EQ(Rollout().state(), v1::ROLLOUT_STATE_COMPLETED) << Rollout().reason();
 }
 
 TEST_F(RolloutClockTest, APauseStopsTheClockButNotTheGuard) {
