@@ -1,5 +1,6 @@
 """What must hold after every hostile case: the same processes live, serve, and have given the memory back."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -23,6 +24,15 @@ def resident_bytes(pid):
 
 def open_files(pid):
     return len(list(pathlib.Path(f"/proc/{pid}/fd").iterdir()))
+
+
+def open_sockets(pid):
+    """Counts connections without the store's files, whose number changes with each flush and compaction."""
+    count = 0
+    for link in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            count += os.readlink(link).startswith("socket:")
+    return count
 
 
 def cpu_seconds(pid):

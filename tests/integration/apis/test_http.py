@@ -13,7 +13,7 @@ import threading
 import grpc
 import pytest
 
-from guard import Guard, open_files, resident_bytes
+from guard import Guard, open_files, open_sockets, resident_bytes
 from harness import Cluster, wait_until
 from harness.http_versions import http_connection
 from harness.prometheus import parse
@@ -283,7 +283,7 @@ def test_slow_requests_hold_up_nobody(shared_cluster, member):
 
 def test_ten_thousand_connections_leave_nothing_behind(shared_cluster, member):
     guard = Guard(shared_cluster)
-    files = open_files(member.pid)
+    sockets = open_sockets(member.pid)
     for number in range(10_000):
         with raw(member) as connection:
             if number % 10 == 0:  # gone without a word
@@ -291,7 +291,7 @@ def test_ten_thousand_connections_leave_nothing_behind(shared_cluster, member):
             connection.sendall(b"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
             if number % 10 > 1:  # one in ten goes without waiting
                 assert connection.recv(1 << 12).startswith(b"HTTP/1.1 200 ")
-    wait_until(lambda: open_files(member.pid) <= files + 5, 20, "the member to close them", 0.1)
+    wait_until(lambda: open_sockets(member.pid) <= sockets + 5, 20, "the member to close them", 0.1)
     guard.check("ten thousand connections")
 
 

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from guard import MAX_BUSY_SECONDS, Guard, cpu_seconds, open_files
+from guard import MAX_BUSY_SECONDS, Guard, cpu_seconds, open_sockets
 from harness import despite_elections, wait_until
 from http2 import (
     ACK, CONTINUATION, DATA, END_HEADERS, END_STREAM, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM, SETTINGS,
@@ -288,15 +288,15 @@ def test_ten_thousand_idle_connections(shared_cluster, endpoint, guard):
     if count < wanted:
         print(f"only {count} connections: the hard limit of open files is {hard}")
     member = shared_cluster.members[0]
-    files = open_files(member.pid)
-    few = 10  # that open and close by themselves: files of the store, connections that have just ended
+    sockets = open_sockets(member.pid)
+    few = 10  # that open and close by themselves: connections that have just ended
     try:
         with many(lambda: Connection(endpoint), count) as connections:
             for connection in connections:
                 connection.send(frame(SETTINGS, ACK))
-            wait_until(lambda: open_files(member.pid) >= files + count - few, 30, "all to be accepted", 0.1)
+            wait_until(lambda: open_sockets(member.pid) >= sockets + count - few, 30, "all to be accepted", 0.1)
             guard.serves()
             assert not any(connection.is_closed() for connection in connections[:: count // 100])
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
-    wait_until(lambda: open_files(member.pid) <= files + few, 30, "the member to close them", 0.1)
+    wait_until(lambda: open_sockets(member.pid) <= sockets + few, 30, "the member to close them", 0.1)

@@ -9,7 +9,7 @@ import struct
 
 import grpc
 import pytest
-from guard import open_files
+from guard import open_sockets
 from harness import Client, Cluster, wait_until
 from harness.tls import (
     HTTPS_PORTS,
@@ -82,7 +82,8 @@ def test_a_crowd_of_half_handshakes_causes_no_election_and_leaves_nothing(cluste
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     leader, hello = cluster.leader(), client_hello(cluster.context())
     member = cluster.members[leader]
-    files, failures = open_files(member.pid), cluster.metric(leader, "cairn_tls_handshake_failures_total", port=port)
+    sockets = open_sockets(member.pid)
+    failures = cluster.metric(leader, "cairn_tls_handshake_failures_total", port=port)
     with contextlib.ExitStack() as stack:
         client = stack.enter_context(cluster.connect(leader))
         for number in range(crowd):
@@ -94,7 +95,7 @@ def test_a_crowd_of_half_handshakes_causes_no_election_and_leaves_nothing(cluste
         # The crowd has another address, so a new caller is served at its first attempt.
         assert cluster.ask(leader, "GET", "/kv/during")[0] == 200
     wait_until(lambda: cluster.metric(leader, "cairn_tls_handshakes_open", port=port) == 0, PATIENCE, "no handshakes")
-    wait_until(lambda: open_files(member.pid) < files + 20, PATIENCE, "closed files")
+    wait_until(lambda: open_sockets(member.pid) < sockets + 20, PATIENCE, "closed sockets")
     assert cluster.metric(leader, "cairn_tls_handshake_failures_total", port=port) > failures
     assert whole_log(member).count("a TLS handshake failed") < 50
 
