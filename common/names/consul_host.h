@@ -18,6 +18,9 @@ inline constexpr char kAdmitted[] = "admitted", kStranger[] = "stranger";
 // The answer to status/leader has it while the member's data is so old that agents should use another member.
 inline constexpr char kBehindHeader[] = "X-Cairn-Behind";
 
+// An agent gives the services of its file this key of metadata. Its value is the node of the agent's host.
+inline constexpr char kHostKey[] = "consul-host";
+
 // The answer has the field Node. If the member binds nothing to the host, Ignored has this reason.
 inline constexpr char kRenewalPath[] = "/v1/agent/host/renew";
 inline constexpr char kHiddenByProxy[] = "a proxy hides the host: name the members themselves in --endpoints";

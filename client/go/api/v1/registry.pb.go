@@ -30,7 +30,7 @@ const (
 )
 
 // Whether an instance can be used. What is shown is the worst of TTL and checks, unless a state set by hand stands above
-// it; draining stands above both.
+// it; draining stands above both. An instance is never healthier than its host's checks in Consul's API.
 type InstanceState int32
 
 const (
@@ -164,6 +164,71 @@ func (PickPolicy) EnumDescriptor() ([]byte, []int) {
 	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{1}
 }
 
+// What was decided.
+type InstanceDecision_Kind int32
+
+const (
+	// Never sent.
+	InstanceDecision_KIND_UNSPECIFIED InstanceDecision_Kind = 0
+	// A drain, or Eureka's OUT_OF_SERVICE.
+	InstanceDecision_KIND_DRAIN InstanceDecision_Kind = 1
+	// The maintenance of a service in Consul's API.
+	InstanceDecision_KIND_MAINTENANCE InstanceDecision_Kind = 2
+	// A state that was set by hand, or another override in Eureka's API.
+	InstanceDecision_KIND_STATE InstanceDecision_Kind = 3
+	// An edited weight or metadata.
+	InstanceDecision_KIND_EDIT InstanceDecision_Kind = 4
+	// The maintenance of its host in Consul's API.
+	InstanceDecision_KIND_HOST_MAINTENANCE InstanceDecision_Kind = 5
+)
+
+// Enum value maps for InstanceDecision_Kind.
+var (
+	InstanceDecision_Kind_name = map[int32]string{
+		0: "KIND_UNSPECIFIED",
+		1: "KIND_DRAIN",
+		2: "KIND_MAINTENANCE",
+		3: "KIND_STATE",
+		4: "KIND_EDIT",
+		5: "KIND_HOST_MAINTENANCE",
+	}
+	InstanceDecision_Kind_value = map[string]int32{
+		"KIND_UNSPECIFIED":      0,
+		"KIND_DRAIN":            1,
+		"KIND_MAINTENANCE":      2,
+		"KIND_STATE":            3,
+		"KIND_EDIT":             4,
+		"KIND_HOST_MAINTENANCE": 5,
+	}
+)
+
+func (x InstanceDecision_Kind) Enum() *InstanceDecision_Kind {
+	p := new(InstanceDecision_Kind)
+	*p = x
+	return p
+}
+
+func (x InstanceDecision_Kind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (InstanceDecision_Kind) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_cairn_v1_registry_proto_enumTypes[2].Descriptor()
+}
+
+func (InstanceDecision_Kind) Type() protoreflect.EnumType {
+	return &file_proto_cairn_v1_registry_proto_enumTypes[2]
+}
+
+func (x InstanceDecision_Kind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use InstanceDecision_Kind.Descriptor instead.
+func (InstanceDecision_Kind) EnumDescriptor() ([]byte, []int) {
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{8, 0}
+}
+
 // What has happened.
 type ServiceEvent_Kind int32
 
@@ -225,11 +290,11 @@ func (x ServiceEvent_Kind) String() string {
 }
 
 func (ServiceEvent_Kind) Descriptor() protoreflect.EnumDescriptor {
-	return file_proto_cairn_v1_registry_proto_enumTypes[2].Descriptor()
+	return file_proto_cairn_v1_registry_proto_enumTypes[3].Descriptor()
 }
 
 func (ServiceEvent_Kind) Type() protoreflect.EnumType {
-	return &file_proto_cairn_v1_registry_proto_enumTypes[2]
+	return &file_proto_cairn_v1_registry_proto_enumTypes[3]
 }
 
 func (x ServiceEvent_Kind) Number() protoreflect.EnumNumber {
@@ -238,7 +303,7 @@ func (x ServiceEvent_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ServiceEvent_Kind.Descriptor instead.
 func (ServiceEvent_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{44, 0}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{45, 0}
 }
 
 // Where an instance listens.
@@ -949,6 +1014,82 @@ func (x *CheckStatus) GetNote() string {
 	return ""
 }
 
+// What an operator has decided about an instance.
+type InstanceDecision struct {
+	state         protoimpl.MessageState
+	sizeCache     protoimpl.SizeCache
+	unknownFields protoimpl.UnknownFields
+
+	// An instance has at most one of each kind.
+	Kind InstanceDecision_Kind `protobuf:"varint,1,opt,name=kind,proto3,enum=cairn.v1.InstanceDecision_Kind" json:"kind,omitempty"`
+	// The decision in words, such as "set to critical".
+	Summary string `protobuf:"bytes,2,opt,name=summary,proto3" json:"summary,omitempty"`
+	// The user. Empty without a login, and for a decision from below feature level 15.
+	Author string `protobuf:"bytes,3,opt,name=author,proto3" json:"author,omitempty"`
+	// The note that the user has given.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+}
+
+func (x *InstanceDecision) Reset() {
+	*x = InstanceDecision{}
+	if protoimpl.UnsafeEnabled {
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[8]
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		ms.StoreMessageInfo(mi)
+	}
+}
+
+func (x *InstanceDecision) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InstanceDecision) ProtoMessage() {}
+
+func (x *InstanceDecision) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[8]
+	if protoimpl.UnsafeEnabled && x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InstanceDecision.ProtoReflect.Descriptor instead.
+func (*InstanceDecision) Descriptor() ([]byte, []int) {
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *InstanceDecision) GetKind() InstanceDecision_Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return InstanceDecision_KIND_UNSPECIFIED
+}
+
+func (x *InstanceDecision) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+func (x *InstanceDecision) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *InstanceDecision) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // One instance of a service, as its owner registered it and as the registry sees it.
 type Instance struct {
 	state         protoimpl.MessageState
@@ -993,24 +1134,26 @@ type Instance struct {
 	CreateRevision int64 `protobuf:"varint,22,opt,name=create_revision,json=createRevision,proto3" json:"create_revision,omitempty"`
 	// The store's revision of the last change of anything of it.
 	ModRevision int64 `protobuf:"varint,23,opt,name=mod_revision,json=modRevision,proto3" json:"mod_revision,omitempty"`
-	// Set by hand; UNSPECIFIED = it is not.
+	// Set by hand, or CRITICAL during a maintenance; UNSPECIFIED = it is not.
 	SetState InstanceState `protobuf:"varint,24,opt,name=set_state,json=setState,proto3,enum=cairn.v1.InstanceState" json:"set_state,omitempty"`
 	// It was taken out of use by Drain.
 	Draining bool `protobuf:"varint,25,opt,name=draining,proto3" json:"draining,omitempty"`
-	// Its TTL ran out: no heartbeat came in time. If the TTL flaps, the state follows up to a minute later.
+	// Its TTL ran out: no heartbeat came in time. If the TTL flaps, the state recovers up to a minute after this field.
 	Expired bool `protobuf:"varint,26,opt,name=expired,proto3" json:"expired,omitempty"`
-	// What the last heartbeat with a note, or SetStatus, gave as the reason. Up to 1024 bytes.
+	// The reason of the decision that gives it its state, or else of the last heartbeat with a note. Up to 1024 bytes.
 	Note string `protobuf:"bytes,27,opt,name=note,proto3" json:"note,omitempty"`
-	// In the order of `checks`. From the fifth change of a check within a minute on, changes show up to a minute later.
+	// In the order of `checks`. From the fifth change of a check within a minute on, a recovery shows up to a minute later.
 	CheckStatus []*CheckStatus `protobuf:"bytes,28,rep,name=check_status,json=checkStatus,proto3" json:"check_status,omitempty"`
 	// It has failed, and is shown as it was before: too many of its service failed for all of them to be believed.
 	Held bool `protobuf:"varint,29,opt,name=held,proto3" json:"held,omitempty"`
+	// All that apply, ordered by kind.
+	Decisions []*InstanceDecision `protobuf:"bytes,30,rep,name=decisions,proto3" json:"decisions,omitempty"`
 }
 
 func (x *Instance) Reset() {
 	*x = Instance{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[8]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[9]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1023,7 +1166,7 @@ func (x *Instance) String() string {
 func (*Instance) ProtoMessage() {}
 
 func (x *Instance) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[8]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[9]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1036,7 +1179,7 @@ func (x *Instance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Instance.ProtoReflect.Descriptor instead.
 func (*Instance) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{8}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Instance) GetNamespace() string {
@@ -1207,6 +1350,13 @@ func (x *Instance) GetHeld() bool {
 	return false
 }
 
+func (x *Instance) GetDecisions() []*InstanceDecision {
+	if x != nil {
+		return x.Decisions
+	}
+	return nil
+}
+
 // Names one instance; with a generation, only in that life of it.
 type InstanceId struct {
 	state         protoimpl.MessageState
@@ -1226,7 +1376,7 @@ type InstanceId struct {
 func (x *InstanceId) Reset() {
 	*x = InstanceId{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[9]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[10]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1239,7 +1389,7 @@ func (x *InstanceId) String() string {
 func (*InstanceId) ProtoMessage() {}
 
 func (x *InstanceId) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[9]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[10]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1252,7 +1402,7 @@ func (x *InstanceId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InstanceId.ProtoReflect.Descriptor instead.
 func (*InstanceId) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{9}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *InstanceId) GetNamespace() string {
@@ -1302,7 +1452,7 @@ type RegistryHeader struct {
 func (x *RegistryHeader) Reset() {
 	*x = RegistryHeader{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[10]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[11]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1315,7 +1465,7 @@ func (x *RegistryHeader) String() string {
 func (*RegistryHeader) ProtoMessage() {}
 
 func (x *RegistryHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[10]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[11]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1328,7 +1478,7 @@ func (x *RegistryHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegistryHeader.ProtoReflect.Descriptor instead.
 func (*RegistryHeader) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{10}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RegistryHeader) GetClusterId() uint64 {
@@ -1376,7 +1526,7 @@ type ReadOptions struct {
 func (x *ReadOptions) Reset() {
 	*x = ReadOptions{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[11]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[12]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1389,7 +1539,7 @@ func (x *ReadOptions) String() string {
 func (*ReadOptions) ProtoMessage() {}
 
 func (x *ReadOptions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[11]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[12]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1402,7 +1552,7 @@ func (x *ReadOptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOptions.ProtoReflect.Descriptor instead.
 func (*ReadOptions) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{11}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReadOptions) GetStale() bool {
@@ -1442,7 +1592,7 @@ type RegisterRequest struct {
 func (x *RegisterRequest) Reset() {
 	*x = RegisterRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[12]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[13]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1455,7 +1605,7 @@ func (x *RegisterRequest) String() string {
 func (*RegisterRequest) ProtoMessage() {}
 
 func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[12]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[13]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1618,7 @@ func (x *RegisterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterRequest.ProtoReflect.Descriptor instead.
 func (*RegisterRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{12}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RegisterRequest) GetInstances() []*Instance {
@@ -1506,7 +1656,7 @@ type RegisterResult struct {
 func (x *RegisterResult) Reset() {
 	*x = RegisterResult{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[13]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[14]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1519,7 +1669,7 @@ func (x *RegisterResult) String() string {
 func (*RegisterResult) ProtoMessage() {}
 
 func (x *RegisterResult) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[13]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[14]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1532,7 +1682,7 @@ func (x *RegisterResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterResult.ProtoReflect.Descriptor instead.
 func (*RegisterResult) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{13}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RegisterResult) GetCode() int32 {
@@ -1585,7 +1735,7 @@ type RegisterResponse struct {
 func (x *RegisterResponse) Reset() {
 	*x = RegisterResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[14]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[15]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1598,7 +1748,7 @@ func (x *RegisterResponse) String() string {
 func (*RegisterResponse) ProtoMessage() {}
 
 func (x *RegisterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[14]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[15]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1611,7 +1761,7 @@ func (x *RegisterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterResponse.ProtoReflect.Descriptor instead.
 func (*RegisterResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{14}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RegisterResponse) GetHeader() *RegistryHeader {
@@ -1647,7 +1797,7 @@ type Heartbeat struct {
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[15]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[16]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1660,7 +1810,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[15]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[16]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1673,7 +1823,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{15}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Heartbeat) GetInstance() *InstanceId {
@@ -1717,7 +1867,7 @@ type HeartbeatRequest struct {
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[16]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[17]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1730,7 +1880,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[16]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[17]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1743,7 +1893,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{16}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *HeartbeatRequest) GetHeartbeats() []*Heartbeat {
@@ -1769,7 +1919,7 @@ type HeartbeatResponse struct {
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[17]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[18]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1782,7 +1932,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[17]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[18]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1795,7 +1945,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{17}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *HeartbeatResponse) GetHeader() *RegistryHeader {
@@ -1825,7 +1975,7 @@ type DeregisterRequest struct {
 func (x *DeregisterRequest) Reset() {
 	*x = DeregisterRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[18]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[19]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1838,7 +1988,7 @@ func (x *DeregisterRequest) String() string {
 func (*DeregisterRequest) ProtoMessage() {}
 
 func (x *DeregisterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[18]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[19]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +2001,7 @@ func (x *DeregisterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeregisterRequest.ProtoReflect.Descriptor instead.
 func (*DeregisterRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{18}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeregisterRequest) GetInstances() []*InstanceId {
@@ -1876,7 +2026,7 @@ type DeregisterResponse struct {
 func (x *DeregisterResponse) Reset() {
 	*x = DeregisterResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[19]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[20]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1889,7 +2039,7 @@ func (x *DeregisterResponse) String() string {
 func (*DeregisterResponse) ProtoMessage() {}
 
 func (x *DeregisterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[19]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[20]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +2052,7 @@ func (x *DeregisterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeregisterResponse.ProtoReflect.Descriptor instead.
 func (*DeregisterResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{19}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeregisterResponse) GetHeader() *RegistryHeader {
@@ -1936,7 +2086,7 @@ type DrainRequest struct {
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[20]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[21]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -1949,7 +2099,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[20]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[21]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2112,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{20}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DrainRequest) GetInstance() *InstanceId {
@@ -2001,7 +2151,7 @@ type DrainResponse struct {
 func (x *DrainResponse) Reset() {
 	*x = DrainResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[21]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[22]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2014,7 +2164,7 @@ func (x *DrainResponse) String() string {
 func (*DrainResponse) ProtoMessage() {}
 
 func (x *DrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[21]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[22]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2027,7 +2177,7 @@ func (x *DrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainResponse.ProtoReflect.Descriptor instead.
 func (*DrainResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{21}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DrainResponse) GetHeader() *RegistryHeader {
@@ -2050,9 +2200,9 @@ type SetStatusRequest struct {
 	sizeCache     protoimpl.SizeCache
 	unknownFields protoimpl.UnknownFields
 
-	// NOT_FOUND if this instance is not registered.
+	// NOT_FOUND if this instance is not registered, unless the call clears a state that has outlasted its removal.
 	Instance *InstanceId `protobuf:"bytes,1,opt,name=instance,proto3" json:"instance,omitempty"`
-	// PASSING, WARNING, CRITICAL or STARTING; UNSPECIFIED clears what was set.
+	// PASSING, WARNING, CRITICAL or STARTING; UNSPECIFIED clears what was set, and ends the instance's own maintenance.
 	State InstanceState `protobuf:"varint,2,opt,name=state,proto3,enum=cairn.v1.InstanceState" json:"state,omitempty"`
 	// Why. Up to 1024 bytes.
 	Note string `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"`
@@ -2061,7 +2211,7 @@ type SetStatusRequest struct {
 func (x *SetStatusRequest) Reset() {
 	*x = SetStatusRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[22]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[23]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2074,7 +2224,7 @@ func (x *SetStatusRequest) String() string {
 func (*SetStatusRequest) ProtoMessage() {}
 
 func (x *SetStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[22]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[23]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2087,7 +2237,7 @@ func (x *SetStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetStatusRequest.ProtoReflect.Descriptor instead.
 func (*SetStatusRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{22}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SetStatusRequest) GetInstance() *InstanceId {
@@ -2119,14 +2269,14 @@ type SetStatusResponse struct {
 
 	// `revision`: the change can be read at it.
 	Header *RegistryHeader `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	// As it is now.
+	// As it is now. Not set if it is not registered.
 	Instance *Instance `protobuf:"bytes,2,opt,name=instance,proto3" json:"instance,omitempty"`
 }
 
 func (x *SetStatusResponse) Reset() {
 	*x = SetStatusResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[23]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[24]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2139,7 +2289,7 @@ func (x *SetStatusResponse) String() string {
 func (*SetStatusResponse) ProtoMessage() {}
 
 func (x *SetStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[23]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[24]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2302,7 @@ func (x *SetStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetStatusResponse.ProtoReflect.Descriptor instead.
 func (*SetStatusResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{23}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetStatusResponse) GetHeader() *RegistryHeader {
@@ -2184,12 +2334,14 @@ type EditRequest struct {
 	SetMetadata map[string]string `protobuf:"bytes,3,rep,name=set_metadata,json=setMetadata,proto3" json:"set_metadata,omitempty" protobuf_key:"bytes,1,opt,name=key,proto3" protobuf_val:"bytes,2,opt,name=value,proto3"`
 	// These keys are removed first. A key that is not there is no error.
 	RemoveMetadata []string `protobuf:"bytes,4,rep,name=remove_metadata,json=removeMetadata,proto3" json:"remove_metadata,omitempty"`
+	// Why. Up to 1024 bytes.
+	Note string `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
 }
 
 func (x *EditRequest) Reset() {
 	*x = EditRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[24]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[25]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2202,7 +2354,7 @@ func (x *EditRequest) String() string {
 func (*EditRequest) ProtoMessage() {}
 
 func (x *EditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[24]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[25]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2367,7 @@ func (x *EditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditRequest.ProtoReflect.Descriptor instead.
 func (*EditRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{24}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *EditRequest) GetInstance() *InstanceId {
@@ -2246,6 +2398,13 @@ func (x *EditRequest) GetRemoveMetadata() []string {
 	return nil
 }
 
+func (x *EditRequest) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
 // The answer to Edit.
 type EditResponse struct {
 	state         protoimpl.MessageState
@@ -2261,7 +2420,7 @@ type EditResponse struct {
 func (x *EditResponse) Reset() {
 	*x = EditResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[25]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[26]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2274,7 +2433,7 @@ func (x *EditResponse) String() string {
 func (*EditResponse) ProtoMessage() {}
 
 func (x *EditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[25]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[26]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2287,7 +2446,7 @@ func (x *EditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditResponse.ProtoReflect.Descriptor instead.
 func (*EditResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{25}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *EditResponse) GetHeader() *RegistryHeader {
@@ -2325,7 +2484,7 @@ type Selector struct {
 func (x *Selector) Reset() {
 	*x = Selector{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[26]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[27]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2338,7 +2497,7 @@ func (x *Selector) String() string {
 func (*Selector) ProtoMessage() {}
 
 func (x *Selector) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[26]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[27]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2351,7 +2510,7 @@ func (x *Selector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selector.ProtoReflect.Descriptor instead.
 func (*Selector) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{26}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Selector) GetTags() []string {
@@ -2410,7 +2569,7 @@ type DiscoverRequest struct {
 func (x *DiscoverRequest) Reset() {
 	*x = DiscoverRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[27]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[28]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2423,7 +2582,7 @@ func (x *DiscoverRequest) String() string {
 func (*DiscoverRequest) ProtoMessage() {}
 
 func (x *DiscoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[27]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[28]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2436,7 +2595,7 @@ func (x *DiscoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscoverRequest.ProtoReflect.Descriptor instead.
 func (*DiscoverRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{27}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DiscoverRequest) GetNamespace() string {
@@ -2493,7 +2652,7 @@ type DiscoverResponse struct {
 func (x *DiscoverResponse) Reset() {
 	*x = DiscoverResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[28]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[29]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2506,7 +2665,7 @@ func (x *DiscoverResponse) String() string {
 func (*DiscoverResponse) ProtoMessage() {}
 
 func (x *DiscoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[28]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[29]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2519,7 +2678,7 @@ func (x *DiscoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscoverResponse.ProtoReflect.Descriptor instead.
 func (*DiscoverResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{28}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DiscoverResponse) GetHeader() *RegistryHeader {
@@ -2583,7 +2742,7 @@ type PickRequest struct {
 func (x *PickRequest) Reset() {
 	*x = PickRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[29]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[30]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2596,7 +2755,7 @@ func (x *PickRequest) String() string {
 func (*PickRequest) ProtoMessage() {}
 
 func (x *PickRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[29]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[30]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2609,7 +2768,7 @@ func (x *PickRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PickRequest.ProtoReflect.Descriptor instead.
 func (*PickRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{29}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PickRequest) GetNamespace() string {
@@ -2697,7 +2856,7 @@ type PickResponse struct {
 func (x *PickResponse) Reset() {
 	*x = PickResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[30]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[31]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2710,7 +2869,7 @@ func (x *PickResponse) String() string {
 func (*PickResponse) ProtoMessage() {}
 
 func (x *PickResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[30]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[31]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +2882,7 @@ func (x *PickResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PickResponse.ProtoReflect.Descriptor instead.
 func (*PickResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{30}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PickResponse) GetHeader() *RegistryHeader {
@@ -2762,7 +2921,7 @@ type WatchRequest struct {
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[31]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[32]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2775,7 +2934,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[31]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[32]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +2947,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{31}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WatchRequest) GetNamespace() string {
@@ -2841,7 +3000,7 @@ type InstanceChange struct {
 func (x *InstanceChange) Reset() {
 	*x = InstanceChange{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[32]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[33]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2854,7 +3013,7 @@ func (x *InstanceChange) String() string {
 func (*InstanceChange) ProtoMessage() {}
 
 func (x *InstanceChange) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[32]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[33]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2867,7 +3026,7 @@ func (x *InstanceChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InstanceChange.ProtoReflect.Descriptor instead.
 func (*InstanceChange) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{32}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *InstanceChange) GetRemoved() bool {
@@ -2908,7 +3067,7 @@ type WatchResponse struct {
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[33]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[34]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -2921,7 +3080,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[33]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[34]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2934,7 +3093,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{33}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WatchResponse) GetHeader() *RegistryHeader {
@@ -3015,7 +3174,7 @@ type ListServicesRequest struct {
 func (x *ListServicesRequest) Reset() {
 	*x = ListServicesRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[34]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[35]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3028,7 +3187,7 @@ func (x *ListServicesRequest) String() string {
 func (*ListServicesRequest) ProtoMessage() {}
 
 func (x *ListServicesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[34]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[35]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3041,7 +3200,7 @@ func (x *ListServicesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServicesRequest.ProtoReflect.Descriptor instead.
 func (*ListServicesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{34}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListServicesRequest) GetNamespace() string {
@@ -3155,7 +3314,7 @@ type ServiceSummary struct {
 func (x *ServiceSummary) Reset() {
 	*x = ServiceSummary{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[35]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[36]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3168,7 +3327,7 @@ func (x *ServiceSummary) String() string {
 func (*ServiceSummary) ProtoMessage() {}
 
 func (x *ServiceSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[35]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[36]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3181,7 +3340,7 @@ func (x *ServiceSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceSummary.ProtoReflect.Descriptor instead.
 func (*ServiceSummary) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{35}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ServiceSummary) GetNamespace() string {
@@ -3257,7 +3416,7 @@ type ServiceCounts struct {
 func (x *ServiceCounts) Reset() {
 	*x = ServiceCounts{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[36]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[37]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3270,7 +3429,7 @@ func (x *ServiceCounts) String() string {
 func (*ServiceCounts) ProtoMessage() {}
 
 func (x *ServiceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[36]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[37]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3283,7 +3442,7 @@ func (x *ServiceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceCounts.ProtoReflect.Descriptor instead.
 func (*ServiceCounts) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{36}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ServiceCounts) GetTotal() uint32 {
@@ -3326,7 +3485,7 @@ type ListServicesResponse struct {
 func (x *ListServicesResponse) Reset() {
 	*x = ListServicesResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[37]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[38]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3339,7 +3498,7 @@ func (x *ListServicesResponse) String() string {
 func (*ListServicesResponse) ProtoMessage() {}
 
 func (x *ListServicesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[37]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[38]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3352,7 +3511,7 @@ func (x *ListServicesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListServicesResponse.ProtoReflect.Descriptor instead.
 func (*ListServicesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{37}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListServicesResponse) GetHeader() *RegistryHeader {
@@ -3418,7 +3577,7 @@ type ListInstancesRequest struct {
 func (x *ListInstancesRequest) Reset() {
 	*x = ListInstancesRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[38]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[39]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3431,7 +3590,7 @@ func (x *ListInstancesRequest) String() string {
 func (*ListInstancesRequest) ProtoMessage() {}
 
 func (x *ListInstancesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[38]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[39]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3444,7 +3603,7 @@ func (x *ListInstancesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInstancesRequest.ProtoReflect.Descriptor instead.
 func (*ListInstancesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{38}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListInstancesRequest) GetNamespace() string {
@@ -3553,7 +3712,7 @@ type ListInstancesResponse struct {
 func (x *ListInstancesResponse) Reset() {
 	*x = ListInstancesResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[39]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[40]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3566,7 +3725,7 @@ func (x *ListInstancesResponse) String() string {
 func (*ListInstancesResponse) ProtoMessage() {}
 
 func (x *ListInstancesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[39]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[40]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3579,7 +3738,7 @@ func (x *ListInstancesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListInstancesResponse.ProtoReflect.Descriptor instead.
 func (*ListInstancesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{39}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListInstancesResponse) GetHeader() *RegistryHeader {
@@ -3636,7 +3795,7 @@ type SubscribersRequest struct {
 func (x *SubscribersRequest) Reset() {
 	*x = SubscribersRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[40]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[41]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3649,7 +3808,7 @@ func (x *SubscribersRequest) String() string {
 func (*SubscribersRequest) ProtoMessage() {}
 
 func (x *SubscribersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[40]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[41]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3662,7 +3821,7 @@ func (x *SubscribersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribersRequest.ProtoReflect.Descriptor instead.
 func (*SubscribersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{40}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SubscribersRequest) GetNamespace() string {
@@ -3711,7 +3870,7 @@ type SubscriberPage struct {
 func (x *SubscriberPage) Reset() {
 	*x = SubscriberPage{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[41]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[42]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3724,7 +3883,7 @@ func (x *SubscriberPage) String() string {
 func (*SubscriberPage) ProtoMessage() {}
 
 func (x *SubscriberPage) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[41]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[42]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3737,7 +3896,7 @@ func (x *SubscriberPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscriberPage.ProtoReflect.Descriptor instead.
 func (*SubscriberPage) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{41}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SubscriberPage) GetByClientName() bool {
@@ -3788,7 +3947,7 @@ type Subscriber struct {
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[42]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[43]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3801,7 +3960,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[42]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[43]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +3973,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{42}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Subscriber) GetMemberId() uint64 {
@@ -3895,7 +4054,7 @@ type SubscribersResponse struct {
 func (x *SubscribersResponse) Reset() {
 	*x = SubscribersResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[43]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[44]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3908,7 +4067,7 @@ func (x *SubscribersResponse) String() string {
 func (*SubscribersResponse) ProtoMessage() {}
 
 func (x *SubscribersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[43]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[44]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +4080,7 @@ func (x *SubscribersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribersResponse.ProtoReflect.Descriptor instead.
 func (*SubscribersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{43}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SubscribersResponse) GetHeader() *RegistryHeader {
@@ -3998,7 +4157,7 @@ type ServiceEvent struct {
 func (x *ServiceEvent) Reset() {
 	*x = ServiceEvent{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[44]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[45]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -4011,7 +4170,7 @@ func (x *ServiceEvent) String() string {
 func (*ServiceEvent) ProtoMessage() {}
 
 func (x *ServiceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[44]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[45]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4024,7 +4183,7 @@ func (x *ServiceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceEvent.ProtoReflect.Descriptor instead.
 func (*ServiceEvent) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{44}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ServiceEvent) GetTimeMs() int64 {
@@ -4158,7 +4317,7 @@ type ServiceHistoryRequest struct {
 func (x *ServiceHistoryRequest) Reset() {
 	*x = ServiceHistoryRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[45]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[46]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -4171,7 +4330,7 @@ func (x *ServiceHistoryRequest) String() string {
 func (*ServiceHistoryRequest) ProtoMessage() {}
 
 func (x *ServiceHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[45]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[46]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4184,7 +4343,7 @@ func (x *ServiceHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ServiceHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{45}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ServiceHistoryRequest) GetNamespace() string {
@@ -4281,7 +4440,7 @@ type ServiceHealthPoint struct {
 func (x *ServiceHealthPoint) Reset() {
 	*x = ServiceHealthPoint{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[46]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[47]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -4294,7 +4453,7 @@ func (x *ServiceHealthPoint) String() string {
 func (*ServiceHealthPoint) ProtoMessage() {}
 
 func (x *ServiceHealthPoint) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[46]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[47]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4307,7 +4466,7 @@ func (x *ServiceHealthPoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceHealthPoint.ProtoReflect.Descriptor instead.
 func (*ServiceHealthPoint) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{46}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ServiceHealthPoint) GetTimeMs() int64 {
@@ -4355,7 +4514,7 @@ type ServiceHistoryResponse struct {
 func (x *ServiceHistoryResponse) Reset() {
 	*x = ServiceHistoryResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[47]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[48]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -4368,7 +4527,7 @@ func (x *ServiceHistoryResponse) String() string {
 func (*ServiceHistoryResponse) ProtoMessage() {}
 
 func (x *ServiceHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[47]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[48]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4381,7 +4540,7 @@ func (x *ServiceHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServiceHistoryResponse.ProtoReflect.Descriptor instead.
 func (*ServiceHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{47}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ServiceHistoryResponse) GetHeader() *RegistryHeader {
@@ -4441,7 +4600,7 @@ type InspectInstanceRequest struct {
 func (x *InspectInstanceRequest) Reset() {
 	*x = InspectInstanceRequest{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[48]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[49]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -4454,7 +4613,7 @@ func (x *InspectInstanceRequest) String() string {
 func (*InspectInstanceRequest) ProtoMessage() {}
 
 func (x *InspectInstanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[48]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[49]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4467,7 +4626,7 @@ func (x *InspectInstanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectInstanceRequest.ProtoReflect.Descriptor instead.
 func (*InspectInstanceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{48}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *InspectInstanceRequest) GetInstance() *InstanceId {
@@ -4521,7 +4680,7 @@ type InspectInstanceResponse struct {
 func (x *InspectInstanceResponse) Reset() {
 	*x = InspectInstanceResponse{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[49]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[50]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -4534,7 +4693,7 @@ func (x *InspectInstanceResponse) String() string {
 func (*InspectInstanceResponse) ProtoMessage() {}
 
 func (x *InspectInstanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[49]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[50]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4547,7 +4706,7 @@ func (x *InspectInstanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectInstanceResponse.ProtoReflect.Descriptor instead.
 func (*InspectInstanceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{49}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *InspectInstanceResponse) GetHeader() *RegistryHeader {
@@ -4656,7 +4815,7 @@ type SubscribersResponse_Unanswered struct {
 func (x *SubscribersResponse_Unanswered) Reset() {
 	*x = SubscribersResponse_Unanswered{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_proto_cairn_v1_registry_proto_msgTypes[53]
+		mi := &file_proto_cairn_v1_registry_proto_msgTypes[54]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -4669,7 +4828,7 @@ func (x *SubscribersResponse_Unanswered) String() string {
 func (*SubscribersResponse_Unanswered) ProtoMessage() {}
 
 func (x *SubscribersResponse_Unanswered) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cairn_v1_registry_proto_msgTypes[53]
+	mi := &file_proto_cairn_v1_registry_proto_msgTypes[54]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4682,7 +4841,7 @@ func (x *SubscribersResponse_Unanswered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribersResponse_Unanswered.ProtoReflect.Descriptor instead.
 func (*SubscribersResponse_Unanswered) Descriptor() ([]byte, []int) {
-	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{43, 0}
+	return file_proto_cairn_v1_registry_proto_rawDescGZIP(), []int{44, 0}
 }
 
 func (x *SubscribersResponse_Unanswered) GetMemberId() uint64 {
@@ -4783,182 +4942,204 @@ var file_proto_cairn_v1_registry_proto_rawDesc = []byte{
 	0x61, 0x74, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x0e, 0x32, 0x17, 0x2e, 0x63, 0x61, 0x69, 0x72,
 	0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x53, 0x74, 0x61,
 	0x74, 0x65, 0x52, 0x05, 0x73, 0x74, 0x61, 0x74, 0x65, 0x12, 0x12, 0x0a, 0x04, 0x6e, 0x6f, 0x74,
-	0x65, 0x18, 0x03, 0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x22, 0xe0, 0x06,
-	0x0a, 0x08, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x12, 0x1c, 0x0a, 0x09, 0x6e, 0x61,
+	0x65, 0x18, 0x03, 0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x22, 0x8f, 0x02,
+	0x0a, 0x10, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x44, 0x65, 0x63, 0x69, 0x73, 0x69,
+	0x6f, 0x6e, 0x12, 0x33, 0x0a, 0x04, 0x6b, 0x69, 0x6e, 0x64, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0e,
+	0x32, 0x1f, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74,
+	0x61, 0x6e, 0x63, 0x65, 0x44, 0x65, 0x63, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x2e, 0x4b, 0x69, 0x6e,
+	0x64, 0x52, 0x04, 0x6b, 0x69, 0x6e, 0x64, 0x12, 0x18, 0x0a, 0x07, 0x73, 0x75, 0x6d, 0x6d, 0x61,
+	0x72, 0x79, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x07, 0x73, 0x75, 0x6d, 0x6d, 0x61, 0x72,
+	0x79, 0x12, 0x16, 0x0a, 0x06, 0x61, 0x75, 0x74, 0x68, 0x6f, 0x72, 0x18, 0x03, 0x20, 0x01, 0x28,
+	0x09, 0x52, 0x06, 0x61, 0x75, 0x74, 0x68, 0x6f, 0x72, 0x12, 0x16, 0x0a, 0x06, 0x72, 0x65, 0x61,
+	0x73, 0x6f, 0x6e, 0x18, 0x04, 0x20, 0x01, 0x28, 0x09, 0x52, 0x06, 0x72, 0x65, 0x61, 0x73, 0x6f,
+	0x6e, 0x22, 0x7c, 0x0a, 0x04, 0x4b, 0x69, 0x6e, 0x64, 0x12, 0x14, 0x0a, 0x10, 0x4b, 0x49, 0x4e,
+	0x44, 0x5f, 0x55, 0x4e, 0x53, 0x50, 0x45, 0x43, 0x49, 0x46, 0x49, 0x45, 0x44, 0x10, 0x00, 0x12,
+	0x0e, 0x0a, 0x0a, 0x4b, 0x49, 0x4e, 0x44, 0x5f, 0x44, 0x52, 0x41, 0x49, 0x4e, 0x10, 0x01, 0x12,
+	0x14, 0x0a, 0x10, 0x4b, 0x49, 0x4e, 0x44, 0x5f, 0x4d, 0x41, 0x49, 0x4e, 0x54, 0x45, 0x4e, 0x41,
+	0x4e, 0x43, 0x45, 0x10, 0x02, 0x12, 0x0e, 0x0a, 0x0a, 0x4b, 0x49, 0x4e, 0x44, 0x5f, 0x53, 0x54,
+	0x41, 0x54, 0x45, 0x10, 0x03, 0x12, 0x0d, 0x0a, 0x09, 0x4b, 0x49, 0x4e, 0x44, 0x5f, 0x45, 0x44,
+	0x49, 0x54, 0x10, 0x04, 0x12, 0x19, 0x0a, 0x15, 0x4b, 0x49, 0x4e, 0x44, 0x5f, 0x48, 0x4f, 0x53,
+	0x54, 0x5f, 0x4d, 0x41, 0x49, 0x4e, 0x54, 0x45, 0x4e, 0x41, 0x4e, 0x43, 0x45, 0x10, 0x05, 0x22,
+	0x9a, 0x07, 0x0a, 0x08, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x12, 0x1c, 0x0a, 0x09,
+	0x6e, 0x61, 0x6d, 0x65, 0x73, 0x70, 0x61, 0x63, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28, 0x09, 0x52,
+	0x09, 0x6e, 0x61, 0x6d, 0x65, 0x73, 0x70, 0x61, 0x63, 0x65, 0x12, 0x18, 0x0a, 0x07, 0x73, 0x65,
+	0x72, 0x76, 0x69, 0x63, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x07, 0x73, 0x65, 0x72,
+	0x76, 0x69, 0x63, 0x65, 0x12, 0x0e, 0x0a, 0x02, 0x69, 0x64, 0x18, 0x03, 0x20, 0x01, 0x28, 0x09,
+	0x52, 0x02, 0x69, 0x64, 0x12, 0x18, 0x0a, 0x07, 0x61, 0x64, 0x64, 0x72, 0x65, 0x73, 0x73, 0x18,
+	0x04, 0x20, 0x01, 0x28, 0x09, 0x52, 0x07, 0x61, 0x64, 0x64, 0x72, 0x65, 0x73, 0x73, 0x12, 0x24,
+	0x0a, 0x05, 0x70, 0x6f, 0x72, 0x74, 0x73, 0x18, 0x05, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x0e, 0x2e,
+	0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x50, 0x6f, 0x72, 0x74, 0x52, 0x05, 0x70,
+	0x6f, 0x72, 0x74, 0x73, 0x12, 0x12, 0x0a, 0x04, 0x7a, 0x6f, 0x6e, 0x65, 0x18, 0x06, 0x20, 0x01,
+	0x28, 0x09, 0x52, 0x04, 0x7a, 0x6f, 0x6e, 0x65, 0x12, 0x1b, 0x0a, 0x06, 0x77, 0x65, 0x69, 0x67,
+	0x68, 0x74, 0x18, 0x07, 0x20, 0x01, 0x28, 0x0d, 0x48, 0x00, 0x52, 0x06, 0x77, 0x65, 0x69, 0x67,
+	0x68, 0x74, 0x88, 0x01, 0x01, 0x12, 0x1a, 0x0a, 0x08, 0x70, 0x72, 0x69, 0x6f, 0x72, 0x69, 0x74,
+	0x79, 0x18, 0x08, 0x20, 0x01, 0x28, 0x0d, 0x52, 0x08, 0x70, 0x72, 0x69, 0x6f, 0x72, 0x69, 0x74,
+	0x79, 0x12, 0x18, 0x0a, 0x07, 0x76, 0x65, 0x72, 0x73, 0x69, 0x6f, 0x6e, 0x18, 0x09, 0x20, 0x01,
+	0x28, 0x09, 0x52, 0x07, 0x76, 0x65, 0x72, 0x73, 0x69, 0x6f, 0x6e, 0x12, 0x12, 0x0a, 0x04, 0x74,
+	0x61, 0x67, 0x73, 0x18, 0x0a, 0x20, 0x03, 0x28, 0x09, 0x52, 0x04, 0x74, 0x61, 0x67, 0x73, 0x12,
+	0x3c, 0x0a, 0x08, 0x6d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x18, 0x0b, 0x20, 0x03, 0x28,
+	0x0b, 0x32, 0x20, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73,
+	0x74, 0x61, 0x6e, 0x63, 0x65, 0x2e, 0x4d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x45, 0x6e,
+	0x74, 0x72, 0x79, 0x52, 0x08, 0x6d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x12, 0x13, 0x0a,
+	0x05, 0x74, 0x74, 0x6c, 0x5f, 0x73, 0x18, 0x0c, 0x20, 0x01, 0x28, 0x0d, 0x52, 0x04, 0x74, 0x74,
+	0x6c, 0x53, 0x12, 0x24, 0x0a, 0x0e, 0x72, 0x65, 0x6d, 0x6f, 0x76, 0x65, 0x5f, 0x61, 0x66, 0x74,
+	0x65, 0x72, 0x5f, 0x73, 0x18, 0x0d, 0x20, 0x01, 0x28, 0x0d, 0x52, 0x0c, 0x72, 0x65, 0x6d, 0x6f,
+	0x76, 0x65, 0x41, 0x66, 0x74, 0x65, 0x72, 0x53, 0x12, 0x27, 0x0a, 0x06, 0x63, 0x68, 0x65, 0x63,
+	0x6b, 0x73, 0x18, 0x0e, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x0f, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e,
+	0x2e, 0x76, 0x31, 0x2e, 0x43, 0x68, 0x65, 0x63, 0x6b, 0x52, 0x06, 0x63, 0x68, 0x65, 0x63, 0x6b,
+	0x73, 0x12, 0x2d, 0x0a, 0x05, 0x73, 0x74, 0x61, 0x74, 0x65, 0x18, 0x14, 0x20, 0x01, 0x28, 0x0e,
+	0x32, 0x17, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74,
+	0x61, 0x6e, 0x63, 0x65, 0x53, 0x74, 0x61, 0x74, 0x65, 0x52, 0x05, 0x73, 0x74, 0x61, 0x74, 0x65,
+	0x12, 0x1e, 0x0a, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e, 0x18, 0x15,
+	0x20, 0x01, 0x28, 0x03, 0x52, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e,
+	0x12, 0x27, 0x0a, 0x0f, 0x63, 0x72, 0x65, 0x61, 0x74, 0x65, 0x5f, 0x72, 0x65, 0x76, 0x69, 0x73,
+	0x69, 0x6f, 0x6e, 0x18, 0x16, 0x20, 0x01, 0x28, 0x03, 0x52, 0x0e, 0x63, 0x72, 0x65, 0x61, 0x74,
+	0x65, 0x52, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x12, 0x21, 0x0a, 0x0c, 0x6d, 0x6f, 0x64,
+	0x5f, 0x72, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x18, 0x17, 0x20, 0x01, 0x28, 0x03, 0x52,
+	0x0b, 0x6d, 0x6f, 0x64, 0x52, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x12, 0x34, 0x0a, 0x09,
+	0x73, 0x65, 0x74, 0x5f, 0x73, 0x74, 0x61, 0x74, 0x65, 0x18, 0x18, 0x20, 0x01, 0x28, 0x0e, 0x32,
+	0x17, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61,
+	0x6e, 0x63, 0x65, 0x53, 0x74, 0x61, 0x74, 0x65, 0x52, 0x08, 0x73, 0x65, 0x74, 0x53, 0x74, 0x61,
+	0x74, 0x65, 0x12, 0x1a, 0x0a, 0x08, 0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67, 0x18, 0x19,
+	0x20, 0x01, 0x28, 0x08, 0x52, 0x08, 0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67, 0x12, 0x18,
+	0x0a, 0x07, 0x65, 0x78, 0x70, 0x69, 0x72, 0x65, 0x64, 0x18, 0x1a, 0x20, 0x01, 0x28, 0x08, 0x52,
+	0x07, 0x65, 0x78, 0x70, 0x69, 0x72, 0x65, 0x64, 0x12, 0x12, 0x0a, 0x04, 0x6e, 0x6f, 0x74, 0x65,
+	0x18, 0x1b, 0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x12, 0x38, 0x0a, 0x0c,
+	0x63, 0x68, 0x65, 0x63, 0x6b, 0x5f, 0x73, 0x74, 0x61, 0x74, 0x75, 0x73, 0x18, 0x1c, 0x20, 0x03,
+	0x28, 0x0b, 0x32, 0x15, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x43, 0x68,
+	0x65, 0x63, 0x6b, 0x53, 0x74, 0x61, 0x74, 0x75, 0x73, 0x52, 0x0b, 0x63, 0x68, 0x65, 0x63, 0x6b,
+	0x53, 0x74, 0x61, 0x74, 0x75, 0x73, 0x12, 0x12, 0x0a, 0x04, 0x68, 0x65, 0x6c, 0x64, 0x18, 0x1d,
+	0x20, 0x01, 0x28, 0x08, 0x52, 0x04, 0x68, 0x65, 0x6c, 0x64, 0x12, 0x38, 0x0a, 0x09, 0x64, 0x65,
+	0x63, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x73, 0x18, 0x1e, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x1a, 0x2e,
+	0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63,
+	0x65, 0x44, 0x65, 0x63, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x52, 0x09, 0x64, 0x65, 0x63, 0x69, 0x73,
+	0x69, 0x6f, 0x6e, 0x73, 0x1a, 0x3b, 0x0a, 0x0d, 0x4d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61,
+	0x45, 0x6e, 0x74, 0x72, 0x79, 0x12, 0x10, 0x0a, 0x03, 0x6b, 0x65, 0x79, 0x18, 0x01, 0x20, 0x01,
+	0x28, 0x09, 0x52, 0x03, 0x6b, 0x65, 0x79, 0x12, 0x14, 0x0a, 0x05, 0x76, 0x61, 0x6c, 0x75, 0x65,
+	0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05, 0x76, 0x61, 0x6c, 0x75, 0x65, 0x3a, 0x02, 0x38,
+	0x01, 0x42, 0x09, 0x0a, 0x07, 0x5f, 0x77, 0x65, 0x69, 0x67, 0x68, 0x74, 0x22, 0x74, 0x0a, 0x0a,
+	0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x49, 0x64, 0x12, 0x1c, 0x0a, 0x09, 0x6e, 0x61,
 	0x6d, 0x65, 0x73, 0x70, 0x61, 0x63, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28, 0x09, 0x52, 0x09, 0x6e,
 	0x61, 0x6d, 0x65, 0x73, 0x70, 0x61, 0x63, 0x65, 0x12, 0x18, 0x0a, 0x07, 0x73, 0x65, 0x72, 0x76,
 	0x69, 0x63, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x07, 0x73, 0x65, 0x72, 0x76, 0x69,
 	0x63, 0x65, 0x12, 0x0e, 0x0a, 0x02, 0x69, 0x64, 0x18, 0x03, 0x20, 0x01, 0x28, 0x09, 0x52, 0x02,
-	0x69, 0x64, 0x12, 0x18, 0x0a, 0x07, 0x61, 0x64, 0x64, 0x72, 0x65, 0x73, 0x73, 0x18, 0x04, 0x20,
-	0x01, 0x28, 0x09, 0x52, 0x07, 0x61, 0x64, 0x64, 0x72, 0x65, 0x73, 0x73, 0x12, 0x24, 0x0a, 0x05,
-	0x70, 0x6f, 0x72, 0x74, 0x73, 0x18, 0x05, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x0e, 0x2e, 0x63, 0x61,
-	0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x50, 0x6f, 0x72, 0x74, 0x52, 0x05, 0x70, 0x6f, 0x72,
-	0x74, 0x73, 0x12, 0x12, 0x0a, 0x04, 0x7a, 0x6f, 0x6e, 0x65, 0x18, 0x06, 0x20, 0x01, 0x28, 0x09,
-	0x52, 0x04, 0x7a, 0x6f, 0x6e, 0x65, 0x12, 0x1b, 0x0a, 0x06, 0x77, 0x65, 0x69, 0x67, 0x68, 0x74,
-	0x18, 0x07, 0x20, 0x01, 0x28, 0x0d, 0x48, 0x00, 0x52, 0x06, 0x77, 0x65, 0x69, 0x67, 0x68, 0x74,
-	0x88, 0x01, 0x01, 0x12, 0x1a, 0x0a, 0x08, 0x70, 0x72, 0x69, 0x6f, 0x72, 0x69, 0x74, 0x79, 0x18,
-	0x08, 0x20, 0x01, 0x28, 0x0d, 0x52, 0x08, 0x70, 0x72, 0x69, 0x6f, 0x72, 0x69, 0x74, 0x79, 0x12,
-	0x18, 0x0a, 0x07, 0x76, 0x65, 0x72, 0x73, 0x69, 0x6f, 0x6e, 0x18, 0x09, 0x20, 0x01, 0x28, 0x09,
-	0x52, 0x07, 0x76, 0x65, 0x72, 0x73, 0x69, 0x6f, 0x6e, 0x12, 0x12, 0x0a, 0x04, 0x74, 0x61, 0x67,
-	0x73, 0x18, 0x0a, 0x20, 0x03, 0x28, 0x09, 0x52, 0x04, 0x74, 0x61, 0x67, 0x73, 0x12, 0x3c, 0x0a,
-	0x08, 0x6d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x18, 0x0b, 0x20, 0x03, 0x28, 0x0b, 0x32,
-	0x20, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61,
-	0x6e, 0x63, 0x65, 0x2e, 0x4d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x45, 0x6e, 0x74, 0x72,
-	0x79, 0x52, 0x08, 0x6d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x12, 0x13, 0x0a, 0x05, 0x74,
-	0x74, 0x6c, 0x5f, 0x73, 0x18, 0x0c, 0x20, 0x01, 0x28, 0x0d, 0x52, 0x04, 0x74, 0x74, 0x6c, 0x53,
-	0x12, 0x24, 0x0a, 0x0e, 0x72, 0x65, 0x6d, 0x6f, 0x76, 0x65, 0x5f, 0x61, 0x66, 0x74, 0x65, 0x72,
-	0x5f, 0x73, 0x18, 0x0d, 0x20, 0x01, 0x28, 0x0d, 0x52, 0x0c, 0x72, 0x65, 0x6d, 0x6f, 0x76, 0x65,
-	0x41, 0x66, 0x74, 0x65, 0x72, 0x53, 0x12, 0x27, 0x0a, 0x06, 0x63, 0x68, 0x65, 0x63, 0x6b, 0x73,
-	0x18, 0x0e, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x0f, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76,
-	0x31, 0x2e, 0x43, 0x68, 0x65, 0x63, 0x6b, 0x52, 0x06, 0x63, 0x68, 0x65, 0x63, 0x6b, 0x73, 0x12,
-	0x2d, 0x0a, 0x05, 0x73, 0x74, 0x61, 0x74, 0x65, 0x18, 0x14, 0x20, 0x01, 0x28, 0x0e, 0x32, 0x17,
-	0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e,
-	0x63, 0x65, 0x53, 0x74, 0x61, 0x74, 0x65, 0x52, 0x05, 0x73, 0x74, 0x61, 0x74, 0x65, 0x12, 0x1e,
-	0x0a, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e, 0x18, 0x15, 0x20, 0x01,
-	0x28, 0x03, 0x52, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e, 0x12, 0x27,
-	0x0a, 0x0f, 0x63, 0x72, 0x65, 0x61, 0x74, 0x65, 0x5f, 0x72, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f,
-	0x6e, 0x18, 0x16, 0x20, 0x01, 0x28, 0x03, 0x52, 0x0e, 0x63, 0x72, 0x65, 0x61, 0x74, 0x65, 0x52,
-	0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x12, 0x21, 0x0a, 0x0c, 0x6d, 0x6f, 0x64, 0x5f, 0x72,
-	0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x18, 0x17, 0x20, 0x01, 0x28, 0x03, 0x52, 0x0b, 0x6d,
-	0x6f, 0x64, 0x52, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x12, 0x34, 0x0a, 0x09, 0x73, 0x65,
-	0x74, 0x5f, 0x73, 0x74, 0x61, 0x74, 0x65, 0x18, 0x18, 0x20, 0x01, 0x28, 0x0e, 0x32, 0x17, 0x2e,
-	0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63,
-	0x65, 0x53, 0x74, 0x61, 0x74, 0x65, 0x52, 0x08, 0x73, 0x65, 0x74, 0x53, 0x74, 0x61, 0x74, 0x65,
-	0x12, 0x1a, 0x0a, 0x08, 0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67, 0x18, 0x19, 0x20, 0x01,
-	0x28, 0x08, 0x52, 0x08, 0x64, 0x72, 0x61, 0x69, 0x6e, 0x69, 0x6e, 0x67, 0x12, 0x18, 0x0a, 0x07,
-	0x65, 0x78, 0x70, 0x69, 0x72, 0x65, 0x64, 0x18, 0x1a, 0x20, 0x01, 0x28, 0x08, 0x52, 0x07, 0x65,
-	0x78, 0x70, 0x69, 0x72, 0x65, 0x64, 0x12, 0x12, 0x0a, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x18, 0x1b,
-	0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x12, 0x38, 0x0a, 0x0c, 0x63, 0x68,
-	0x65, 0x63, 0x6b, 0x5f, 0x73, 0x74, 0x61, 0x74, 0x75, 0x73, 0x18, 0x1c, 0x20, 0x03, 0x28, 0x0b,
-	0x32, 0x15, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x43, 0x68, 0x65, 0x63,
-	0x6b, 0x53, 0x74, 0x61, 0x74, 0x75, 0x73, 0x52, 0x0b, 0x63, 0x68, 0x65, 0x63, 0x6b, 0x53, 0x74,
-	0x61, 0x74, 0x75, 0x73, 0x12, 0x12, 0x0a, 0x04, 0x68, 0x65, 0x6c, 0x64, 0x18, 0x1d, 0x20, 0x01,
-	0x28, 0x08, 0x52, 0x04, 0x68, 0x65, 0x6c, 0x64, 0x1a, 0x3b, 0x0a, 0x0d, 0x4d, 0x65, 0x74, 0x61,
-	0x64, 0x61, 0x74, 0x61, 0x45, 0x6e, 0x74, 0x72, 0x79, 0x12, 0x10, 0x0a, 0x03, 0x6b, 0x65, 0x79,
-	0x18, 0x01, 0x20, 0x01, 0x28, 0x09, 0x52, 0x03, 0x6b, 0x65, 0x79, 0x12, 0x14, 0x0a, 0x05, 0x76,
-	0x61, 0x6c, 0x75, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05, 0x76, 0x61, 0x6c, 0x75,
-	0x65, 0x3a, 0x02, 0x38, 0x01, 0x42, 0x09, 0x0a, 0x07, 0x5f, 0x77, 0x65, 0x69, 0x67, 0x68, 0x74,
-	0x22, 0x74, 0x0a, 0x0a, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x49, 0x64, 0x12, 0x1c,
-	0x0a, 0x09, 0x6e, 0x61, 0x6d, 0x65, 0x73, 0x70, 0x61, 0x63, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28,
-	0x09, 0x52, 0x09, 0x6e, 0x61, 0x6d, 0x65, 0x73, 0x70, 0x61, 0x63, 0x65, 0x12, 0x18, 0x0a, 0x07,
-	0x73, 0x65, 0x72, 0x76, 0x69, 0x63, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x07, 0x73,
-	0x65, 0x72, 0x76, 0x69, 0x63, 0x65, 0x12, 0x0e, 0x0a, 0x02, 0x69, 0x64, 0x18, 0x03, 0x20, 0x01,
-	0x28, 0x09, 0x52, 0x02, 0x69, 0x64, 0x12, 0x1e, 0x0a, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61,
-	0x74, 0x69, 0x6f, 0x6e, 0x18, 0x04, 0x20, 0x01, 0x28, 0x03, 0x52, 0x0a, 0x67, 0x65, 0x6e, 0x65,
-	0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e, 0x22, 0x7f, 0x0a, 0x0e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74,
-	0x72, 0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x12, 0x1d, 0x0a, 0x0a, 0x63, 0x6c, 0x75, 0x73,
-	0x74, 0x65, 0x72, 0x5f, 0x69, 0x64, 0x18, 0x01, 0x20, 0x01, 0x28, 0x06, 0x52, 0x09, 0x63, 0x6c,
-	0x75, 0x73, 0x74, 0x65, 0x72, 0x49, 0x64, 0x12, 0x1b, 0x0a, 0x09, 0x6d, 0x65, 0x6d, 0x62, 0x65,
-	0x72, 0x5f, 0x69, 0x64, 0x18, 0x02, 0x20, 0x01, 0x28, 0x06, 0x52, 0x08, 0x6d, 0x65, 0x6d, 0x62,
-	0x65, 0x72, 0x49, 0x64, 0x12, 0x1a, 0x0a, 0x08, 0x72, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e,
-	0x18, 0x03, 0x20, 0x01, 0x28, 0x03, 0x52, 0x08, 0x72, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e,
-	0x12, 0x15, 0x0a, 0x06, 0x61, 0x67, 0x65, 0x5f, 0x6d, 0x73, 0x18, 0x04, 0x20, 0x01, 0x28, 0x04,
-	0x52, 0x05, 0x61, 0x67, 0x65, 0x4d, 0x73, 0x22, 0x64, 0x0a, 0x0b, 0x52, 0x65, 0x61, 0x64, 0x4f,
-	0x70, 0x74, 0x69, 0x6f, 0x6e, 0x73, 0x12, 0x14, 0x0a, 0x05, 0x73, 0x74, 0x61, 0x6c, 0x65, 0x18,
-	0x01, 0x20, 0x01, 0x28, 0x08, 0x52, 0x05, 0x73, 0x74, 0x61, 0x6c, 0x65, 0x12, 0x1c, 0x0a, 0x0a,
-	0x6d, 0x61, 0x78, 0x5f, 0x61, 0x67, 0x65, 0x5f, 0x6d, 0x73, 0x18, 0x02, 0x20, 0x01, 0x28, 0x04,
-	0x52, 0x08, 0x6d, 0x61, 0x78, 0x41, 0x67, 0x65, 0x4d, 0x73, 0x12, 0x21, 0x0a, 0x0c, 0x6d, 0x69,
-	0x6e, 0x5f, 0x72, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x18, 0x03, 0x20, 0x01, 0x28, 0x03,
-	0x52, 0x0b, 0x6d, 0x69, 0x6e, 0x52, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x22, 0x66, 0x0a,
-	0x0f, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74,
-	0x12, 0x30, 0x0a, 0x09, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x73, 0x18, 0x01, 0x20,
-	0x03, 0x28, 0x0b, 0x32, 0x12, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49,
-	0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x52, 0x09, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63,
-	0x65, 0x73, 0x12, 0x21, 0x0a, 0x0c, 0x69, 0x66, 0x5f, 0x75, 0x6e, 0x63, 0x68, 0x61, 0x6e, 0x67,
-	0x65, 0x64, 0x18, 0x02, 0x20, 0x01, 0x28, 0x08, 0x52, 0x0b, 0x69, 0x66, 0x55, 0x6e, 0x63, 0x68,
-	0x61, 0x6e, 0x67, 0x65, 0x64, 0x22, 0x9a, 0x01, 0x0a, 0x0e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74,
-	0x65, 0x72, 0x52, 0x65, 0x73, 0x75, 0x6c, 0x74, 0x12, 0x12, 0x0a, 0x04, 0x63, 0x6f, 0x64, 0x65,
-	0x18, 0x01, 0x20, 0x01, 0x28, 0x05, 0x52, 0x04, 0x63, 0x6f, 0x64, 0x65, 0x12, 0x14, 0x0a, 0x05,
-	0x65, 0x72, 0x72, 0x6f, 0x72, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05, 0x65, 0x72, 0x72,
-	0x6f, 0x72, 0x12, 0x1e, 0x0a, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e,
-	0x18, 0x03, 0x20, 0x01, 0x28, 0x03, 0x52, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69,
-	0x6f, 0x6e, 0x12, 0x13, 0x0a, 0x05, 0x74, 0x74, 0x6c, 0x5f, 0x73, 0x18, 0x04, 0x20, 0x01, 0x28,
-	0x0d, 0x52, 0x04, 0x74, 0x74, 0x6c, 0x53, 0x12, 0x1d, 0x0a, 0x07, 0x77, 0x61, 0x72, 0x6e, 0x69,
-	0x6e, 0x67, 0x18, 0x05, 0x20, 0x01, 0x28, 0x09, 0x48, 0x00, 0x52, 0x07, 0x77, 0x61, 0x72, 0x6e,
-	0x69, 0x6e, 0x67, 0x88, 0x01, 0x01, 0x42, 0x0a, 0x0a, 0x08, 0x5f, 0x77, 0x61, 0x72, 0x6e, 0x69,
-	0x6e, 0x67, 0x22, 0x78, 0x0a, 0x10, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65,
-	0x73, 0x70, 0x6f, 0x6e, 0x73, 0x65, 0x12, 0x30, 0x0a, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72,
-	0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32, 0x18, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76,
-	0x31, 0x2e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x72, 0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72,
-	0x52, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x12, 0x32, 0x0a, 0x07, 0x72, 0x65, 0x73, 0x75,
-	0x6c, 0x74, 0x73, 0x18, 0x02, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x18, 0x2e, 0x63, 0x61, 0x69, 0x72,
-	0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65, 0x73,
-	0x75, 0x6c, 0x74, 0x52, 0x07, 0x72, 0x65, 0x73, 0x75, 0x6c, 0x74, 0x73, 0x22, 0x96, 0x01, 0x0a,
-	0x09, 0x48, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x12, 0x30, 0x0a, 0x08, 0x69, 0x6e,
-	0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32, 0x14, 0x2e, 0x63,
-	0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65,
-	0x49, 0x64, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x12, 0x2d, 0x0a, 0x05,
-	0x73, 0x74, 0x61, 0x74, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x0e, 0x32, 0x17, 0x2e, 0x63, 0x61,
-	0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x53,
-	0x74, 0x61, 0x74, 0x65, 0x52, 0x05, 0x73, 0x74, 0x61, 0x74, 0x65, 0x12, 0x12, 0x0a, 0x04, 0x6e,
-	0x6f, 0x74, 0x65, 0x18, 0x03, 0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x12,
-	0x14, 0x0a, 0x05, 0x63, 0x68, 0x65, 0x63, 0x6b, 0x18, 0x04, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05,
-	0x63, 0x68, 0x65, 0x63, 0x6b, 0x22, 0x47, 0x0a, 0x10, 0x48, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65,
-	0x61, 0x74, 0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74, 0x12, 0x33, 0x0a, 0x0a, 0x68, 0x65, 0x61,
-	0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x73, 0x18, 0x01, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x13, 0x2e,
-	0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x48, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65,
-	0x61, 0x74, 0x52, 0x0a, 0x68, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x73, 0x22, 0x62,
-	0x0a, 0x11, 0x48, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x52, 0x65, 0x73, 0x70, 0x6f,
-	0x6e, 0x73, 0x65, 0x12, 0x30, 0x0a, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20,
-	0x01, 0x28, 0x0b, 0x32, 0x18, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52,
-	0x65, 0x67, 0x69, 0x73, 0x74, 0x72, 0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68,
-	0x65, 0x61, 0x64, 0x65, 0x72, 0x12, 0x1b, 0x0a, 0x09, 0x6e, 0x6f, 0x74, 0x5f, 0x66, 0x6f, 0x75,
-	0x6e, 0x64, 0x18, 0x02, 0x20, 0x03, 0x28, 0x0d, 0x52, 0x08, 0x6e, 0x6f, 0x74, 0x46, 0x6f, 0x75,
-	0x6e, 0x64, 0x22, 0x47, 0x0a, 0x11, 0x44, 0x65, 0x72, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72,
-	0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74, 0x12, 0x32, 0x0a, 0x09, 0x69, 0x6e, 0x73, 0x74, 0x61,
-	0x6e, 0x63, 0x65, 0x73, 0x18, 0x01, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x14, 0x2e, 0x63, 0x61, 0x69,
-	0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x49, 0x64,
-	0x52, 0x09, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x73, 0x22, 0x63, 0x0a, 0x12, 0x44,
-	0x65, 0x72, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65, 0x73, 0x70, 0x6f, 0x6e, 0x73,
-	0x65, 0x12, 0x30, 0x0a, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20, 0x01, 0x28,
-	0x0b, 0x32, 0x18, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65, 0x67,
-	0x69, 0x73, 0x74, 0x72, 0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68, 0x65, 0x61,
-	0x64, 0x65, 0x72, 0x12, 0x1b, 0x0a, 0x09, 0x6e, 0x6f, 0x74, 0x5f, 0x66, 0x6f, 0x75, 0x6e, 0x64,
-	0x18, 0x02, 0x20, 0x03, 0x28, 0x0d, 0x52, 0x08, 0x6e, 0x6f, 0x74, 0x46, 0x6f, 0x75, 0x6e, 0x64,
-	0x22, 0x6c, 0x0a, 0x0c, 0x44, 0x72, 0x61, 0x69, 0x6e, 0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74,
-	0x12, 0x30, 0x0a, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x01, 0x20, 0x01,
-	0x28, 0x0b, 0x32, 0x14, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e,
-	0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x49, 0x64, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e,
-	0x63, 0x65, 0x12, 0x16, 0x0a, 0x06, 0x63, 0x61, 0x6e, 0x63, 0x65, 0x6c, 0x18, 0x02, 0x20, 0x01,
-	0x28, 0x08, 0x52, 0x06, 0x63, 0x61, 0x6e, 0x63, 0x65, 0x6c, 0x12, 0x12, 0x0a, 0x04, 0x6e, 0x6f,
-	0x74, 0x65, 0x18, 0x03, 0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x22, 0x71,
-	0x0a, 0x0d, 0x44, 0x72, 0x61, 0x69, 0x6e, 0x52, 0x65, 0x73, 0x70, 0x6f, 0x6e, 0x73, 0x65, 0x12,
-	0x30, 0x0a, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32,
-	0x18, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65, 0x67, 0x69, 0x73,
-	0x74, 0x72, 0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65,
-	0x72, 0x12, 0x2e, 0x0a, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x02, 0x20,
-	0x01, 0x28, 0x0b, 0x32, 0x12, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49,
-	0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63,
-	0x65, 0x22, 0x87, 0x01, 0x0a, 0x10, 0x53, 0x65, 0x74, 0x53, 0x74, 0x61, 0x74, 0x75, 0x73, 0x52,
-	0x65, 0x71, 0x75, 0x65, 0x73, 0x74, 0x12, 0x30, 0x0a, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e,
+	0x69, 0x64, 0x12, 0x1e, 0x0a, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e,
+	0x18, 0x04, 0x20, 0x01, 0x28, 0x03, 0x52, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69,
+	0x6f, 0x6e, 0x22, 0x7f, 0x0a, 0x0e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x72, 0x79, 0x48, 0x65,
+	0x61, 0x64, 0x65, 0x72, 0x12, 0x1d, 0x0a, 0x0a, 0x63, 0x6c, 0x75, 0x73, 0x74, 0x65, 0x72, 0x5f,
+	0x69, 0x64, 0x18, 0x01, 0x20, 0x01, 0x28, 0x06, 0x52, 0x09, 0x63, 0x6c, 0x75, 0x73, 0x74, 0x65,
+	0x72, 0x49, 0x64, 0x12, 0x1b, 0x0a, 0x09, 0x6d, 0x65, 0x6d, 0x62, 0x65, 0x72, 0x5f, 0x69, 0x64,
+	0x18, 0x02, 0x20, 0x01, 0x28, 0x06, 0x52, 0x08, 0x6d, 0x65, 0x6d, 0x62, 0x65, 0x72, 0x49, 0x64,
+	0x12, 0x1a, 0x0a, 0x08, 0x72, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x18, 0x03, 0x20, 0x01,
+	0x28, 0x03, 0x52, 0x08, 0x72, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x12, 0x15, 0x0a, 0x06,
+	0x61, 0x67, 0x65, 0x5f, 0x6d, 0x73, 0x18, 0x04, 0x20, 0x01, 0x28, 0x04, 0x52, 0x05, 0x61, 0x67,
+	0x65, 0x4d, 0x73, 0x22, 0x64, 0x0a, 0x0b, 0x52, 0x65, 0x61, 0x64, 0x4f, 0x70, 0x74, 0x69, 0x6f,
+	0x6e, 0x73, 0x12, 0x14, 0x0a, 0x05, 0x73, 0x74, 0x61, 0x6c, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28,
+	0x08, 0x52, 0x05, 0x73, 0x74, 0x61, 0x6c, 0x65, 0x12, 0x1c, 0x0a, 0x0a, 0x6d, 0x61, 0x78, 0x5f,
+	0x61, 0x67, 0x65, 0x5f, 0x6d, 0x73, 0x18, 0x02, 0x20, 0x01, 0x28, 0x04, 0x52, 0x08, 0x6d, 0x61,
+	0x78, 0x41, 0x67, 0x65, 0x4d, 0x73, 0x12, 0x21, 0x0a, 0x0c, 0x6d, 0x69, 0x6e, 0x5f, 0x72, 0x65,
+	0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x18, 0x03, 0x20, 0x01, 0x28, 0x03, 0x52, 0x0b, 0x6d, 0x69,
+	0x6e, 0x52, 0x65, 0x76, 0x69, 0x73, 0x69, 0x6f, 0x6e, 0x22, 0x66, 0x0a, 0x0f, 0x52, 0x65, 0x67,
+	0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74, 0x12, 0x30, 0x0a, 0x09,
+	0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x73, 0x18, 0x01, 0x20, 0x03, 0x28, 0x0b, 0x32,
+	0x12, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61,
+	0x6e, 0x63, 0x65, 0x52, 0x09, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x73, 0x12, 0x21,
+	0x0a, 0x0c, 0x69, 0x66, 0x5f, 0x75, 0x6e, 0x63, 0x68, 0x61, 0x6e, 0x67, 0x65, 0x64, 0x18, 0x02,
+	0x20, 0x01, 0x28, 0x08, 0x52, 0x0b, 0x69, 0x66, 0x55, 0x6e, 0x63, 0x68, 0x61, 0x6e, 0x67, 0x65,
+	0x64, 0x22, 0x9a, 0x01, 0x0a, 0x0e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65,
+	0x73, 0x75, 0x6c, 0x74, 0x12, 0x12, 0x0a, 0x04, 0x63, 0x6f, 0x64, 0x65, 0x18, 0x01, 0x20, 0x01,
+	0x28, 0x05, 0x52, 0x04, 0x63, 0x6f, 0x64, 0x65, 0x12, 0x14, 0x0a, 0x05, 0x65, 0x72, 0x72, 0x6f,
+	0x72, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05, 0x65, 0x72, 0x72, 0x6f, 0x72, 0x12, 0x1e,
+	0x0a, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e, 0x18, 0x03, 0x20, 0x01,
+	0x28, 0x03, 0x52, 0x0a, 0x67, 0x65, 0x6e, 0x65, 0x72, 0x61, 0x74, 0x69, 0x6f, 0x6e, 0x12, 0x13,
+	0x0a, 0x05, 0x74, 0x74, 0x6c, 0x5f, 0x73, 0x18, 0x04, 0x20, 0x01, 0x28, 0x0d, 0x52, 0x04, 0x74,
+	0x74, 0x6c, 0x53, 0x12, 0x1d, 0x0a, 0x07, 0x77, 0x61, 0x72, 0x6e, 0x69, 0x6e, 0x67, 0x18, 0x05,
+	0x20, 0x01, 0x28, 0x09, 0x48, 0x00, 0x52, 0x07, 0x77, 0x61, 0x72, 0x6e, 0x69, 0x6e, 0x67, 0x88,
+	0x01, 0x01, 0x42, 0x0a, 0x0a, 0x08, 0x5f, 0x77, 0x61, 0x72, 0x6e, 0x69, 0x6e, 0x67, 0x22, 0x78,
+	0x0a, 0x10, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65, 0x73, 0x70, 0x6f, 0x6e,
+	0x73, 0x65, 0x12, 0x30, 0x0a, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20, 0x01,
+	0x28, 0x0b, 0x32, 0x18, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65,
+	0x67, 0x69, 0x73, 0x74, 0x72, 0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68, 0x65,
+	0x61, 0x64, 0x65, 0x72, 0x12, 0x32, 0x0a, 0x07, 0x72, 0x65, 0x73, 0x75, 0x6c, 0x74, 0x73, 0x18,
+	0x02, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x18, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31,
+	0x2e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65, 0x73, 0x75, 0x6c, 0x74, 0x52,
+	0x07, 0x72, 0x65, 0x73, 0x75, 0x6c, 0x74, 0x73, 0x22, 0x96, 0x01, 0x0a, 0x09, 0x48, 0x65, 0x61,
+	0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x12, 0x30, 0x0a, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e,
 	0x63, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32, 0x14, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e,
 	0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x49, 0x64, 0x52, 0x08,
 	0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x12, 0x2d, 0x0a, 0x05, 0x73, 0x74, 0x61, 0x74,
 	0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x0e, 0x32, 0x17, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e,
 	0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x53, 0x74, 0x61, 0x74, 0x65,
 	0x52, 0x05, 0x73, 0x74, 0x61, 0x74, 0x65, 0x12, 0x12, 0x0a, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x18,
-	0x03, 0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x22, 0x75, 0x0a, 0x11, 0x53,
-	0x65, 0x74, 0x53, 0x74, 0x61, 0x74, 0x75, 0x73, 0x52, 0x65, 0x73, 0x70, 0x6f, 0x6e, 0x73, 0x65,
-	0x12, 0x30, 0x0a, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b,
-	0x32, 0x18, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65, 0x67, 0x69,
-	0x73, 0x74, 0x72, 0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68, 0x65, 0x61, 0x64,
-	0x65, 0x72, 0x12, 0x2e, 0x0a, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x02,
-	0x20, 0x01, 0x28, 0x0b, 0x32, 0x12, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e,
-	0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e,
-	0x63, 0x65, 0x22, 0x9b, 0x02, 0x0a, 0x0b, 0x45, 0x64, 0x69, 0x74, 0x52, 0x65, 0x71, 0x75, 0x65,
+	0x03, 0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x12, 0x14, 0x0a, 0x05, 0x63,
+	0x68, 0x65, 0x63, 0x6b, 0x18, 0x04, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05, 0x63, 0x68, 0x65, 0x63,
+	0x6b, 0x22, 0x47, 0x0a, 0x10, 0x48, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x52, 0x65,
+	0x71, 0x75, 0x65, 0x73, 0x74, 0x12, 0x33, 0x0a, 0x0a, 0x68, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65,
+	0x61, 0x74, 0x73, 0x18, 0x01, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x13, 0x2e, 0x63, 0x61, 0x69, 0x72,
+	0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x48, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x52, 0x0a,
+	0x68, 0x65, 0x61, 0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x73, 0x22, 0x62, 0x0a, 0x11, 0x48, 0x65,
+	0x61, 0x72, 0x74, 0x62, 0x65, 0x61, 0x74, 0x52, 0x65, 0x73, 0x70, 0x6f, 0x6e, 0x73, 0x65, 0x12,
+	0x30, 0x0a, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32,
+	0x18, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65, 0x67, 0x69, 0x73,
+	0x74, 0x72, 0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65,
+	0x72, 0x12, 0x1b, 0x0a, 0x09, 0x6e, 0x6f, 0x74, 0x5f, 0x66, 0x6f, 0x75, 0x6e, 0x64, 0x18, 0x02,
+	0x20, 0x03, 0x28, 0x0d, 0x52, 0x08, 0x6e, 0x6f, 0x74, 0x46, 0x6f, 0x75, 0x6e, 0x64, 0x22, 0x47,
+	0x0a, 0x11, 0x44, 0x65, 0x72, 0x65, 0x67, 0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65, 0x71, 0x75,
+	0x65, 0x73, 0x74, 0x12, 0x32, 0x0a, 0x09, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x73,
+	0x18, 0x01, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x14, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76,
+	0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x49, 0x64, 0x52, 0x09, 0x69, 0x6e,
+	0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x73, 0x22, 0x63, 0x0a, 0x12, 0x44, 0x65, 0x72, 0x65, 0x67,
+	0x69, 0x73, 0x74, 0x65, 0x72, 0x52, 0x65, 0x73, 0x70, 0x6f, 0x6e, 0x73, 0x65, 0x12, 0x30, 0x0a,
+	0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32, 0x18, 0x2e,
+	0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x72,
+	0x79, 0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x12,
+	0x1b, 0x0a, 0x09, 0x6e, 0x6f, 0x74, 0x5f, 0x66, 0x6f, 0x75, 0x6e, 0x64, 0x18, 0x02, 0x20, 0x03,
+	0x28, 0x0d, 0x52, 0x08, 0x6e, 0x6f, 0x74, 0x46, 0x6f, 0x75, 0x6e, 0x64, 0x22, 0x6c, 0x0a, 0x0c,
+	0x44, 0x72, 0x61, 0x69, 0x6e, 0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74, 0x12, 0x30, 0x0a, 0x08,
+	0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32, 0x14,
+	0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e,
+	0x63, 0x65, 0x49, 0x64, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x12, 0x16,
+	0x0a, 0x06, 0x63, 0x61, 0x6e, 0x63, 0x65, 0x6c, 0x18, 0x02, 0x20, 0x01, 0x28, 0x08, 0x52, 0x06,
+	0x63, 0x61, 0x6e, 0x63, 0x65, 0x6c, 0x12, 0x12, 0x0a, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x18, 0x03,
+	0x20, 0x01, 0x28, 0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x22, 0x71, 0x0a, 0x0d, 0x44, 0x72,
+	0x61, 0x69, 0x6e, 0x52, 0x65, 0x73, 0x70, 0x6f, 0x6e, 0x73, 0x65, 0x12, 0x30, 0x0a, 0x06, 0x68,
+	0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32, 0x18, 0x2e, 0x63, 0x61,
+	0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x72, 0x79, 0x48,
+	0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x12, 0x2e, 0x0a,
+	0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x0b, 0x32,
+	0x12, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74, 0x61,
+	0x6e, 0x63, 0x65, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x22, 0x87, 0x01,
+	0x0a, 0x10, 0x53, 0x65, 0x74, 0x53, 0x74, 0x61, 0x74, 0x75, 0x73, 0x52, 0x65, 0x71, 0x75, 0x65,
 	0x73, 0x74, 0x12, 0x30, 0x0a, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x01,
 	0x20, 0x01, 0x28, 0x0b, 0x32, 0x14, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e,
 	0x49, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x49, 0x64, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74,
-	0x61, 0x6e, 0x63, 0x65, 0x12, 0x1b, 0x0a, 0x06, 0x77, 0x65, 0x69, 0x67, 0x68, 0x74, 0x18, 0x02,
-	0x20, 0x01, 0x28, 0x0d, 0x48, 0x00, 0x52, 0x06, 0x77, 0x65, 0x69, 0x67, 0x68, 0x74, 0x88, 0x01,
-	0x01, 0x12, 0x49, 0x0a, 0x0c, 0x73, 0x65, 0x74, 0x5f, 0x6d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74,
-	0x61, 0x18, 0x03, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x26, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e,
-	0x76, 0x31, 0x2e, 0x45, 0x64, 0x69, 0x74, 0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74, 0x2e, 0x53,
-	0x65, 0x74, 0x4d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x45, 0x6e, 0x74, 0x72, 0x79, 0x52,
-	0x0b, 0x73, 0x65, 0x74, 0x4d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x12, 0x27, 0x0a, 0x0f,
-	0x72, 0x65, 0x6d, 0x6f, 0x76, 0x65, 0x5f, 0x6d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x18,
-	0x04, 0x20, 0x03, 0x28, 0x09, 0x52, 0x0e, 0x72, 0x65, 0x6d, 0x6f, 0x76, 0x65, 0x4d, 0x65, 0x74,
-	0x61, 0x64, 0x61, 0x74, 0x61, 0x1a, 0x3e, 0x0a, 0x10, 0x53, 0x65, 0x74, 0x4d, 0x65, 0x74, 0x61,
+	0x61, 0x6e, 0x63, 0x65, 0x12, 0x2d, 0x0a, 0x05, 0x73, 0x74, 0x61, 0x74, 0x65, 0x18, 0x02, 0x20,
+	0x01, 0x28, 0x0e, 0x32, 0x17, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49,
+	0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x53, 0x74, 0x61, 0x74, 0x65, 0x52, 0x05, 0x73, 0x74,
+	0x61, 0x74, 0x65, 0x12, 0x12, 0x0a, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x18, 0x03, 0x20, 0x01, 0x28,
+	0x09, 0x52, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x22, 0x75, 0x0a, 0x11, 0x53, 0x65, 0x74, 0x53, 0x74,
+	0x61, 0x74, 0x75, 0x73, 0x52, 0x65, 0x73, 0x70, 0x6f, 0x6e, 0x73, 0x65, 0x12, 0x30, 0x0a, 0x06,
+	0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b, 0x32, 0x18, 0x2e, 0x63,
+	0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x52, 0x65, 0x67, 0x69, 0x73, 0x74, 0x72, 0x79,
+	0x48, 0x65, 0x61, 0x64, 0x65, 0x72, 0x52, 0x06, 0x68, 0x65, 0x61, 0x64, 0x65, 0x72, 0x12, 0x2e,
+	0x0a, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x0b,
+	0x32, 0x12, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74,
+	0x61, 0x6e, 0x63, 0x65, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x22, 0xaf,
+	0x02, 0x0a, 0x0b, 0x45, 0x64, 0x69, 0x74, 0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74, 0x12, 0x30,
+	0x0a, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0b,
+	0x32, 0x14, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x49, 0x6e, 0x73, 0x74,
+	0x61, 0x6e, 0x63, 0x65, 0x49, 0x64, 0x52, 0x08, 0x69, 0x6e, 0x73, 0x74, 0x61, 0x6e, 0x63, 0x65,
+	0x12, 0x1b, 0x0a, 0x06, 0x77, 0x65, 0x69, 0x67, 0x68, 0x74, 0x18, 0x02, 0x20, 0x01, 0x28, 0x0d,
+	0x48, 0x00, 0x52, 0x06, 0x77, 0x65, 0x69, 0x67, 0x68, 0x74, 0x88, 0x01, 0x01, 0x12, 0x49, 0x0a,
+	0x0c, 0x73, 0x65, 0x74, 0x5f, 0x6d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x18, 0x03, 0x20,
+	0x03, 0x28, 0x0b, 0x32, 0x26, 0x2e, 0x63, 0x61, 0x69, 0x72, 0x6e, 0x2e, 0x76, 0x31, 0x2e, 0x45,
+	0x64, 0x69, 0x74, 0x52, 0x65, 0x71, 0x75, 0x65, 0x73, 0x74, 0x2e, 0x53, 0x65, 0x74, 0x4d, 0x65,
+	0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x45, 0x6e, 0x74, 0x72, 0x79, 0x52, 0x0b, 0x73, 0x65, 0x74,
+	0x4d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x12, 0x27, 0x0a, 0x0f, 0x72, 0x65, 0x6d, 0x6f,
+	0x76, 0x65, 0x5f, 0x6d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74, 0x61, 0x18, 0x04, 0x20, 0x03, 0x28,
+	0x09, 0x52, 0x0e, 0x72, 0x65, 0x6d, 0x6f, 0x76, 0x65, 0x4d, 0x65, 0x74, 0x61, 0x64, 0x61, 0x74,
+	0x61, 0x12, 0x12, 0x0a, 0x04, 0x6e, 0x6f, 0x74, 0x65, 0x18, 0x05, 0x20, 0x01, 0x28, 0x09, 0x52,
+	0x04, 0x6e, 0x6f, 0x74, 0x65, 0x1a, 0x3e, 0x0a, 0x10, 0x53, 0x65, 0x74, 0x4d, 0x65, 0x74, 0x61,
 	0x64, 0x61, 0x74, 0x61, 0x45, 0x6e, 0x74, 0x72, 0x79, 0x12, 0x10, 0x0a, 0x03, 0x6b, 0x65, 0x79,
 	0x18, 0x01, 0x20, 0x01, 0x28, 0x09, 0x52, 0x03, 0x6b, 0x65, 0x79, 0x12, 0x14, 0x0a, 0x05, 0x76,
 	0x61, 0x6c, 0x75, 0x65, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05, 0x76, 0x61, 0x6c, 0x75,
@@ -5449,171 +5630,175 @@ func file_proto_cairn_v1_registry_proto_rawDescGZIP() []byte {
 	return file_proto_cairn_v1_registry_proto_rawDescData
 }
 
-var file_proto_cairn_v1_registry_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_proto_cairn_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_proto_cairn_v1_registry_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_proto_cairn_v1_registry_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_proto_cairn_v1_registry_proto_goTypes = []interface{}{
 	(InstanceState)(0),                     // 0: cairn.v1.InstanceState
 	(PickPolicy)(0),                        // 1: cairn.v1.PickPolicy
-	(ServiceEvent_Kind)(0),                 // 2: cairn.v1.ServiceEvent.Kind
-	(*Port)(nil),                           // 3: cairn.v1.Port
-	(*Check)(nil),                          // 4: cairn.v1.Check
-	(*HttpCheck)(nil),                      // 5: cairn.v1.HttpCheck
-	(*HttpHeader)(nil),                     // 6: cairn.v1.HttpHeader
-	(*TcpCheck)(nil),                       // 7: cairn.v1.TcpCheck
-	(*GrpcCheck)(nil),                      // 8: cairn.v1.GrpcCheck
-	(*TtlCheck)(nil),                       // 9: cairn.v1.TtlCheck
-	(*CheckStatus)(nil),                    // 10: cairn.v1.CheckStatus
-	(*Instance)(nil),                       // 11: cairn.v1.Instance
-	(*InstanceId)(nil),                     // 12: cairn.v1.InstanceId
-	(*RegistryHeader)(nil),                 // 13: cairn.v1.RegistryHeader
-	(*ReadOptions)(nil),                    // 14: cairn.v1.ReadOptions
-	(*RegisterRequest)(nil),                // 15: cairn.v1.RegisterRequest
-	(*RegisterResult)(nil),                 // 16: cairn.v1.RegisterResult
-	(*RegisterResponse)(nil),               // 17: cairn.v1.RegisterResponse
-	(*Heartbeat)(nil),                      // 18: cairn.v1.Heartbeat
-	(*HeartbeatRequest)(nil),               // 19: cairn.v1.HeartbeatRequest
-	(*HeartbeatResponse)(nil),              // 20: cairn.v1.HeartbeatResponse
-	(*DeregisterRequest)(nil),              // 21: cairn.v1.DeregisterRequest
-	(*DeregisterResponse)(nil),             // 22: cairn.v1.DeregisterResponse
-	(*DrainRequest)(nil),                   // 23: cairn.v1.DrainRequest
-	(*DrainResponse)(nil),                  // 24: cairn.v1.DrainResponse
-	(*SetStatusRequest)(nil),               // 25: cairn.v1.SetStatusRequest
-	(*SetStatusResponse)(nil),              // 26: cairn.v1.SetStatusResponse
-	(*EditRequest)(nil),                    // 27: cairn.v1.EditRequest
-	(*EditResponse)(nil),                   // 28: cairn.v1.EditResponse
-	(*Selector)(nil),                       // 29: cairn.v1.Selector
-	(*DiscoverRequest)(nil),                // 30: cairn.v1.DiscoverRequest
-	(*DiscoverResponse)(nil),               // 31: cairn.v1.DiscoverResponse
-	(*PickRequest)(nil),                    // 32: cairn.v1.PickRequest
-	(*PickResponse)(nil),                   // 33: cairn.v1.PickResponse
-	(*WatchRequest)(nil),                   // 34: cairn.v1.WatchRequest
-	(*InstanceChange)(nil),                 // 35: cairn.v1.InstanceChange
-	(*WatchResponse)(nil),                  // 36: cairn.v1.WatchResponse
-	(*ListServicesRequest)(nil),            // 37: cairn.v1.ListServicesRequest
-	(*ServiceSummary)(nil),                 // 38: cairn.v1.ServiceSummary
-	(*ServiceCounts)(nil),                  // 39: cairn.v1.ServiceCounts
-	(*ListServicesResponse)(nil),           // 40: cairn.v1.ListServicesResponse
-	(*ListInstancesRequest)(nil),           // 41: cairn.v1.ListInstancesRequest
-	(*ListInstancesResponse)(nil),          // 42: cairn.v1.ListInstancesResponse
-	(*SubscribersRequest)(nil),             // 43: cairn.v1.SubscribersRequest
-	(*SubscriberPage)(nil),                 // 44: cairn.v1.SubscriberPage
-	(*Subscriber)(nil),                     // 45: cairn.v1.Subscriber
-	(*SubscribersResponse)(nil),            // 46: cairn.v1.SubscribersResponse
-	(*ServiceEvent)(nil),                   // 47: cairn.v1.ServiceEvent
-	(*ServiceHistoryRequest)(nil),          // 48: cairn.v1.ServiceHistoryRequest
-	(*ServiceHealthPoint)(nil),             // 49: cairn.v1.ServiceHealthPoint
-	(*ServiceHistoryResponse)(nil),         // 50: cairn.v1.ServiceHistoryResponse
-	(*InspectInstanceRequest)(nil),         // 51: cairn.v1.InspectInstanceRequest
-	(*InspectInstanceResponse)(nil),        // 52: cairn.v1.InspectInstanceResponse
-	nil,                                    // 53: cairn.v1.Instance.MetadataEntry
-	nil,                                    // 54: cairn.v1.EditRequest.SetMetadataEntry
-	nil,                                    // 55: cairn.v1.Selector.MetadataEntry
-	(*SubscribersResponse_Unanswered)(nil), // 56: cairn.v1.SubscribersResponse.Unanswered
+	(InstanceDecision_Kind)(0),             // 2: cairn.v1.InstanceDecision.Kind
+	(ServiceEvent_Kind)(0),                 // 3: cairn.v1.ServiceEvent.Kind
+	(*Port)(nil),                           // 4: cairn.v1.Port
+	(*Check)(nil),                          // 5: cairn.v1.Check
+	(*HttpCheck)(nil),                      // 6: cairn.v1.HttpCheck
+	(*HttpHeader)(nil),                     // 7: cairn.v1.HttpHeader
+	(*TcpCheck)(nil),                       // 8: cairn.v1.TcpCheck
+	(*GrpcCheck)(nil),                      // 9: cairn.v1.GrpcCheck
+	(*TtlCheck)(nil),                       // 10: cairn.v1.TtlCheck
+	(*CheckStatus)(nil),                    // 11: cairn.v1.CheckStatus
+	(*InstanceDecision)(nil),               // 12: cairn.v1.InstanceDecision
+	(*Instance)(nil),                       // 13: cairn.v1.Instance
+	(*InstanceId)(nil),                     // 14: cairn.v1.InstanceId
+	(*RegistryHeader)(nil),                 // 15: cairn.v1.RegistryHeader
+	(*ReadOptions)(nil),                    // 16: cairn.v1.ReadOptions
+	(*RegisterRequest)(nil),                // 17: cairn.v1.RegisterRequest
+	(*RegisterResult)(nil),                 // 18: cairn.v1.RegisterResult
+	(*RegisterResponse)(nil),               // 19: cairn.v1.RegisterResponse
+	(*Heartbeat)(nil),                      // 20: cairn.v1.Heartbeat
+	(*HeartbeatRequest)(nil),               // 21: cairn.v1.HeartbeatRequest
+	(*HeartbeatResponse)(nil),              // 22: cairn.v1.HeartbeatResponse
+	(*DeregisterRequest)(nil),              // 23: cairn.v1.DeregisterRequest
+	(*DeregisterResponse)(nil),             // 24: cairn.v1.DeregisterResponse
+	(*DrainRequest)(nil),                   // 25: cairn.v1.DrainRequest
+	(*DrainResponse)(nil),                  // 26: cairn.v1.DrainResponse
+	(*SetStatusRequest)(nil),               // 27: cairn.v1.SetStatusRequest
+	(*SetStatusResponse)(nil),              // 28: cairn.v1.SetStatusResponse
+	(*EditRequest)(nil),                    // 29: cairn.v1.EditRequest
+	(*EditResponse)(nil),                   // 30: cairn.v1.EditResponse
+	(*Selector)(nil),                       // 31: cairn.v1.Selector
+	(*DiscoverRequest)(nil),                // 32: cairn.v1.DiscoverRequest
+	(*DiscoverResponse)(nil),               // 33: cairn.v1.DiscoverResponse
+	(*PickRequest)(nil),                    // 34: cairn.v1.PickRequest
+	(*PickResponse)(nil),                   // 35: cairn.v1.PickResponse
+	(*WatchRequest)(nil),                   // 36: cairn.v1.WatchRequest
+	(*InstanceChange)(nil),                 // 37: cairn.v1.InstanceChange
+	(*WatchResponse)(nil),                  // 38: cairn.v1.WatchResponse
+	(*ListServicesRequest)(nil),            // 39: cairn.v1.ListServicesRequest
+	(*ServiceSummary)(nil),                 // 40: cairn.v1.ServiceSummary
+	(*ServiceCounts)(nil),                  // 41: cairn.v1.ServiceCounts
+	(*ListServicesResponse)(nil),           // 42: cairn.v1.ListServicesResponse
+	(*ListInstancesRequest)(nil),           // 43: cairn.v1.ListInstancesRequest
+	(*ListInstancesResponse)(nil),          // 44: cairn.v1.ListInstancesResponse
+	(*SubscribersRequest)(nil),             // 45: cairn.v1.SubscribersRequest
+	(*SubscriberPage)(nil),                 // 46: cairn.v1.SubscriberPage
+	(*Subscriber)(nil),                     // 47: cairn.v1.Subscriber
+	(*SubscribersResponse)(nil),            // 48: cairn.v1.SubscribersResponse
+	(*ServiceEvent)(nil),                   // 49: cairn.v1.ServiceEvent
+	(*ServiceHistoryRequest)(nil),          // 50: cairn.v1.ServiceHistoryRequest
+	(*ServiceHealthPoint)(nil),             // 51: cairn.v1.ServiceHealthPoint
+	(*ServiceHistoryResponse)(nil),         // 52: cairn.v1.ServiceHistoryResponse
+	(*InspectInstanceRequest)(nil),         // 53: cairn.v1.InspectInstanceRequest
+	(*InspectInstanceResponse)(nil),        // 54: cairn.v1.InspectInstanceResponse
+	nil,                                    // 55: cairn.v1.Instance.MetadataEntry
+	nil,                                    // 56: cairn.v1.EditRequest.SetMetadataEntry
+	nil,                                    // 57: cairn.v1.Selector.MetadataEntry
+	(*SubscribersResponse_Unanswered)(nil), // 58: cairn.v1.SubscribersResponse.Unanswered
 }
 var file_proto_cairn_v1_registry_proto_depIdxs = []int32{
-	5,  // 0: cairn.v1.Check.http:type_name -> cairn.v1.HttpCheck
-	7,  // 1: cairn.v1.Check.tcp:type_name -> cairn.v1.TcpCheck
-	8,  // 2: cairn.v1.Check.grpc:type_name -> cairn.v1.GrpcCheck
-	9,  // 3: cairn.v1.Check.ttl:type_name -> cairn.v1.TtlCheck
+	6,  // 0: cairn.v1.Check.http:type_name -> cairn.v1.HttpCheck
+	8,  // 1: cairn.v1.Check.tcp:type_name -> cairn.v1.TcpCheck
+	9,  // 2: cairn.v1.Check.grpc:type_name -> cairn.v1.GrpcCheck
+	10, // 3: cairn.v1.Check.ttl:type_name -> cairn.v1.TtlCheck
 	0,  // 4: cairn.v1.Check.begin_state:type_name -> cairn.v1.InstanceState
-	6,  // 5: cairn.v1.HttpCheck.headers:type_name -> cairn.v1.HttpHeader
+	7,  // 5: cairn.v1.HttpCheck.headers:type_name -> cairn.v1.HttpHeader
 	0,  // 6: cairn.v1.CheckStatus.state:type_name -> cairn.v1.InstanceState
-	3,  // 7: cairn.v1.Instance.ports:type_name -> cairn.v1.Port
-	53, // 8: cairn.v1.Instance.metadata:type_name -> cairn.v1.Instance.MetadataEntry
-	4,  // 9: cairn.v1.Instance.checks:type_name -> cairn.v1.Check
-	0,  // 10: cairn.v1.Instance.state:type_name -> cairn.v1.InstanceState
-	0,  // 11: cairn.v1.Instance.set_state:type_name -> cairn.v1.InstanceState
-	10, // 12: cairn.v1.Instance.check_status:type_name -> cairn.v1.CheckStatus
-	11, // 13: cairn.v1.RegisterRequest.instances:type_name -> cairn.v1.Instance
-	13, // 14: cairn.v1.RegisterResponse.header:type_name -> cairn.v1.RegistryHeader
-	16, // 15: cairn.v1.RegisterResponse.results:type_name -> cairn.v1.RegisterResult
-	12, // 16: cairn.v1.Heartbeat.instance:type_name -> cairn.v1.InstanceId
-	0,  // 17: cairn.v1.Heartbeat.state:type_name -> cairn.v1.InstanceState
-	18, // 18: cairn.v1.HeartbeatRequest.heartbeats:type_name -> cairn.v1.Heartbeat
-	13, // 19: cairn.v1.HeartbeatResponse.header:type_name -> cairn.v1.RegistryHeader
-	12, // 20: cairn.v1.DeregisterRequest.instances:type_name -> cairn.v1.InstanceId
-	13, // 21: cairn.v1.DeregisterResponse.header:type_name -> cairn.v1.RegistryHeader
-	12, // 22: cairn.v1.DrainRequest.instance:type_name -> cairn.v1.InstanceId
-	13, // 23: cairn.v1.DrainResponse.header:type_name -> cairn.v1.RegistryHeader
-	11, // 24: cairn.v1.DrainResponse.instance:type_name -> cairn.v1.Instance
-	12, // 25: cairn.v1.SetStatusRequest.instance:type_name -> cairn.v1.InstanceId
-	0,  // 26: cairn.v1.SetStatusRequest.state:type_name -> cairn.v1.InstanceState
-	13, // 27: cairn.v1.SetStatusResponse.header:type_name -> cairn.v1.RegistryHeader
-	11, // 28: cairn.v1.SetStatusResponse.instance:type_name -> cairn.v1.Instance
-	12, // 29: cairn.v1.EditRequest.instance:type_name -> cairn.v1.InstanceId
-	54, // 30: cairn.v1.EditRequest.set_metadata:type_name -> cairn.v1.EditRequest.SetMetadataEntry
-	13, // 31: cairn.v1.EditResponse.header:type_name -> cairn.v1.RegistryHeader
-	11, // 32: cairn.v1.EditResponse.instance:type_name -> cairn.v1.Instance
-	55, // 33: cairn.v1.Selector.metadata:type_name -> cairn.v1.Selector.MetadataEntry
-	29, // 34: cairn.v1.DiscoverRequest.selector:type_name -> cairn.v1.Selector
-	14, // 35: cairn.v1.DiscoverRequest.read:type_name -> cairn.v1.ReadOptions
-	13, // 36: cairn.v1.DiscoverResponse.header:type_name -> cairn.v1.RegistryHeader
-	11, // 37: cairn.v1.DiscoverResponse.instances:type_name -> cairn.v1.Instance
-	29, // 38: cairn.v1.PickRequest.selector:type_name -> cairn.v1.Selector
-	1,  // 39: cairn.v1.PickRequest.policy:type_name -> cairn.v1.PickPolicy
-	13, // 40: cairn.v1.PickResponse.header:type_name -> cairn.v1.RegistryHeader
-	11, // 41: cairn.v1.PickResponse.instance:type_name -> cairn.v1.Instance
-	29, // 42: cairn.v1.WatchRequest.selector:type_name -> cairn.v1.Selector
-	11, // 43: cairn.v1.InstanceChange.instance:type_name -> cairn.v1.Instance
-	13, // 44: cairn.v1.WatchResponse.header:type_name -> cairn.v1.RegistryHeader
-	35, // 45: cairn.v1.WatchResponse.changes:type_name -> cairn.v1.InstanceChange
-	14, // 46: cairn.v1.ListServicesRequest.read:type_name -> cairn.v1.ReadOptions
-	13, // 47: cairn.v1.ListServicesResponse.header:type_name -> cairn.v1.RegistryHeader
-	38, // 48: cairn.v1.ListServicesResponse.services:type_name -> cairn.v1.ServiceSummary
-	39, // 49: cairn.v1.ListServicesResponse.counts:type_name -> cairn.v1.ServiceCounts
-	29, // 50: cairn.v1.ListInstancesRequest.selector:type_name -> cairn.v1.Selector
-	14, // 51: cairn.v1.ListInstancesRequest.read:type_name -> cairn.v1.ReadOptions
-	13, // 52: cairn.v1.ListInstancesResponse.header:type_name -> cairn.v1.RegistryHeader
-	11, // 53: cairn.v1.ListInstancesResponse.instances:type_name -> cairn.v1.Instance
-	44, // 54: cairn.v1.SubscribersRequest.page:type_name -> cairn.v1.SubscriberPage
-	45, // 55: cairn.v1.SubscriberPage.after:type_name -> cairn.v1.Subscriber
-	13, // 56: cairn.v1.SubscribersResponse.header:type_name -> cairn.v1.RegistryHeader
-	45, // 57: cairn.v1.SubscribersResponse.subscribers:type_name -> cairn.v1.Subscriber
-	56, // 58: cairn.v1.SubscribersResponse.unanswered:type_name -> cairn.v1.SubscribersResponse.Unanswered
-	2,  // 59: cairn.v1.ServiceEvent.kind:type_name -> cairn.v1.ServiceEvent.Kind
-	0,  // 60: cairn.v1.ServiceEvent.state:type_name -> cairn.v1.InstanceState
-	0,  // 61: cairn.v1.ServiceEvent.previous_state:type_name -> cairn.v1.InstanceState
-	14, // 62: cairn.v1.ServiceHistoryRequest.read:type_name -> cairn.v1.ReadOptions
-	13, // 63: cairn.v1.ServiceHistoryResponse.header:type_name -> cairn.v1.RegistryHeader
-	47, // 64: cairn.v1.ServiceHistoryResponse.events:type_name -> cairn.v1.ServiceEvent
-	49, // 65: cairn.v1.ServiceHistoryResponse.points:type_name -> cairn.v1.ServiceHealthPoint
-	12, // 66: cairn.v1.InspectInstanceRequest.instance:type_name -> cairn.v1.InstanceId
-	14, // 67: cairn.v1.InspectInstanceRequest.read:type_name -> cairn.v1.ReadOptions
-	13, // 68: cairn.v1.InspectInstanceResponse.header:type_name -> cairn.v1.RegistryHeader
-	11, // 69: cairn.v1.InspectInstanceResponse.instance:type_name -> cairn.v1.Instance
-	15, // 70: cairn.v1.Registry.Register:input_type -> cairn.v1.RegisterRequest
-	19, // 71: cairn.v1.Registry.Heartbeat:input_type -> cairn.v1.HeartbeatRequest
-	21, // 72: cairn.v1.Registry.Deregister:input_type -> cairn.v1.DeregisterRequest
-	23, // 73: cairn.v1.Registry.Drain:input_type -> cairn.v1.DrainRequest
-	25, // 74: cairn.v1.Registry.SetStatus:input_type -> cairn.v1.SetStatusRequest
-	27, // 75: cairn.v1.Registry.Edit:input_type -> cairn.v1.EditRequest
-	30, // 76: cairn.v1.Registry.Discover:input_type -> cairn.v1.DiscoverRequest
-	32, // 77: cairn.v1.Registry.Pick:input_type -> cairn.v1.PickRequest
-	34, // 78: cairn.v1.Registry.Watch:input_type -> cairn.v1.WatchRequest
-	37, // 79: cairn.v1.Registry.ListServices:input_type -> cairn.v1.ListServicesRequest
-	41, // 80: cairn.v1.Registry.ListInstances:input_type -> cairn.v1.ListInstancesRequest
-	43, // 81: cairn.v1.Registry.Subscribers:input_type -> cairn.v1.SubscribersRequest
-	48, // 82: cairn.v1.Registry.History:input_type -> cairn.v1.ServiceHistoryRequest
-	51, // 83: cairn.v1.Registry.Inspect:input_type -> cairn.v1.InspectInstanceRequest
-	17, // 84: cairn.v1.Registry.Register:output_type -> cairn.v1.RegisterResponse
-	20, // 85: cairn.v1.Registry.Heartbeat:output_type -> cairn.v1.HeartbeatResponse
-	22, // 86: cairn.v1.Registry.Deregister:output_type -> cairn.v1.DeregisterResponse
-	24, // 87: cairn.v1.Registry.Drain:output_type -> cairn.v1.DrainResponse
-	26, // 88: cairn.v1.Registry.SetStatus:output_type -> cairn.v1.SetStatusResponse
-	28, // 89: cairn.v1.Registry.Edit:output_type -> cairn.v1.EditResponse
-	31, // 90: cairn.v1.Registry.Discover:output_type -> cairn.v1.DiscoverResponse
-	33, // 91: cairn.v1.Registry.Pick:output_type -> cairn.v1.PickResponse
-	36, // 92: cairn.v1.Registry.Watch:output_type -> cairn.v1.WatchResponse
-	40, // 93: cairn.v1.Registry.ListServices:output_type -> cairn.v1.ListServicesResponse
-	42, // 94: cairn.v1.Registry.ListInstances:output_type -> cairn.v1.ListInstancesResponse
-	46, // 95: cairn.v1.Registry.Subscribers:output_type -> cairn.v1.SubscribersResponse
-	50, // 96: cairn.v1.Registry.History:output_type -> cairn.v1.ServiceHistoryResponse
-	52, // 97: cairn.v1.Registry.Inspect:output_type -> cairn.v1.InspectInstanceResponse
-	84, // [84:98] is the sub-list for method output_type
-	70, // [70:84] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	2,  // 7: cairn.v1.InstanceDecision.kind:type_name -> cairn.v1.InstanceDecision.Kind
+	4,  // 8: cairn.v1.Instance.ports:type_name -> cairn.v1.Port
+	55, // 9: cairn.v1.Instance.metadata:type_name -> cairn.v1.Instance.MetadataEntry
+	5,  // 10: cairn.v1.Instance.checks:type_name -> cairn.v1.Check
+	0,  // 11: cairn.v1.Instance.state:type_name -> cairn.v1.InstanceState
+	0,  // 12: cairn.v1.Instance.set_state:type_name -> cairn.v1.InstanceState
+	11, // 13: cairn.v1.Instance.check_status:type_name -> cairn.v1.CheckStatus
+	12, // 14: cairn.v1.Instance.decisions:type_name -> cairn.v1.InstanceDecision
+	13, // 15: cairn.v1.RegisterRequest.instances:type_name -> cairn.v1.Instance
+	15, // 16: cairn.v1.RegisterResponse.header:type_name -> cairn.v1.RegistryHeader
+	18, // 17: cairn.v1.RegisterResponse.results:type_name -> cairn.v1.RegisterResult
+	14, // 18: cairn.v1.Heartbeat.instance:type_name -> cairn.v1.InstanceId
+	0,  // 19: cairn.v1.Heartbeat.state:type_name -> cairn.v1.InstanceState
+	20, // 20: cairn.v1.HeartbeatRequest.heartbeats:type_name -> cairn.v1.Heartbeat
+	15, // 21: cairn.v1.HeartbeatResponse.header:type_name -> cairn.v1.RegistryHeader
+	14, // 22: cairn.v1.DeregisterRequest.instances:type_name -> cairn.v1.InstanceId
+	15, // 23: cairn.v1.DeregisterResponse.header:type_name -> cairn.v1.RegistryHeader
+	14, // 24: cairn.v1.DrainRequest.instance:type_name -> cairn.v1.InstanceId
+	15, // 25: cairn.v1.DrainResponse.header:type_name -> cairn.v1.RegistryHeader
+	13, // 26: cairn.v1.DrainResponse.instance:type_name -> cairn.v1.Instance
+	14, // 27: cairn.v1.SetStatusRequest.instance:type_name -> cairn.v1.InstanceId
+	0,  // 28: cairn.v1.SetStatusRequest.state:type_name -> cairn.v1.InstanceState
+	15, // 29: cairn.v1.SetStatusResponse.header:type_name -> cairn.v1.RegistryHeader
+	13, // 30: cairn.v1.SetStatusResponse.instance:type_name -> cairn.v1.Instance
+	14, // 31: cairn.v1.EditRequest.instance:type_name -> cairn.v1.InstanceId
+	56, // 32: cairn.v1.EditRequest.set_metadata:type_name -> cairn.v1.EditRequest.SetMetadataEntry
+	15, // 33: cairn.v1.EditResponse.header:type_name -> cairn.v1.RegistryHeader
+	13, // 34: cairn.v1.EditResponse.instance:type_name -> cairn.v1.Instance
+	57, // 35: cairn.v1.Selector.metadata:type_name -> cairn.v1.Selector.MetadataEntry
+	31, // 36: cairn.v1.DiscoverRequest.selector:type_name -> cairn.v1.Selector
+	16, // 37: cairn.v1.DiscoverRequest.read:type_name -> cairn.v1.ReadOptions
+	15, // 38: cairn.v1.DiscoverResponse.header:type_name -> cairn.v1.RegistryHeader
+	13, // 39: cairn.v1.DiscoverResponse.instances:type_name -> cairn.v1.Instance
+	31, // 40: cairn.v1.PickRequest.selector:type_name -> cairn.v1.Selector
+	1,  // 41: cairn.v1.PickRequest.policy:type_name -> cairn.v1.PickPolicy
+	15, // 42: cairn.v1.PickResponse.header:type_name -> cairn.v1.RegistryHeader
+	13, // 43: cairn.v1.PickResponse.instance:type_name -> cairn.v1.Instance
+	31, // 44: cairn.v1.WatchRequest.selector:type_name -> cairn.v1.Selector
+	13, // 45: cairn.v1.InstanceChange.instance:type_name -> cairn.v1.Instance
+	15, // 46: cairn.v1.WatchResponse.header:type_name -> cairn.v1.RegistryHeader
+	37, // 47: cairn.v1.WatchResponse.changes:type_name -> cairn.v1.InstanceChange
+	16, // 48: cairn.v1.ListServicesRequest.read:type_name -> cairn.v1.ReadOptions
+	15, // 49: cairn.v1.ListServicesResponse.header:type_name -> cairn.v1.RegistryHeader
+	40, // 50: cairn.v1.ListServicesResponse.services:type_name -> cairn.v1.ServiceSummary
+	41, // 51: cairn.v1.ListServicesResponse.counts:type_name -> cairn.v1.ServiceCounts
+	31, // 52: cairn.v1.ListInstancesRequest.selector:type_name -> cairn.v1.Selector
+	16, // 53: cairn.v1.ListInstancesRequest.read:type_name -> cairn.v1.ReadOptions
+	15, // 54: cairn.v1.ListInstancesResponse.header:type_name -> cairn.v1.RegistryHeader
+	13, // 55: cairn.v1.ListInstancesResponse.instances:type_name -> cairn.v1.Instance
+	46, // 56: cairn.v1.SubscribersRequest.page:type_name -> cairn.v1.SubscriberPage
+	47, // 57: cairn.v1.SubscriberPage.after:type_name -> cairn.v1.Subscriber
+	15, // 58: cairn.v1.SubscribersResponse.header:type_name -> cairn.v1.RegistryHeader
+	47, // 59: cairn.v1.SubscribersResponse.subscribers:type_name -> cairn.v1.Subscriber
+	58, // 60: cairn.v1.SubscribersResponse.unanswered:type_name -> cairn.v1.SubscribersResponse.Unanswered
+	3,  // 61: cairn.v1.ServiceEvent.kind:type_name -> cairn.v1.ServiceEvent.Kind
+	0,  // 62: cairn.v1.ServiceEvent.state:type_name -> cairn.v1.InstanceState
+	0,  // 63: cairn.v1.ServiceEvent.previous_state:type_name -> cairn.v1.InstanceState
+	16, // 64: cairn.v1.ServiceHistoryRequest.read:type_name -> cairn.v1.ReadOptions
+	15, // 65: cairn.v1.ServiceHistoryResponse.header:type_name -> cairn.v1.RegistryHeader
+	49, // 66: cairn.v1.ServiceHistoryResponse.events:type_name -> cairn.v1.ServiceEvent
+	51, // 67: cairn.v1.ServiceHistoryResponse.points:type_name -> cairn.v1.ServiceHealthPoint
+	14, // 68: cairn.v1.InspectInstanceRequest.instance:type_name -> cairn.v1.InstanceId
+	16, // 69: cairn.v1.InspectInstanceRequest.read:type_name -> cairn.v1.ReadOptions
+	15, // 70: cairn.v1.InspectInstanceResponse.header:type_name -> cairn.v1.RegistryHeader
+	13, // 71: cairn.v1.InspectInstanceResponse.instance:type_name -> cairn.v1.Instance
+	17, // 72: cairn.v1.Registry.Register:input_type -> cairn.v1.RegisterRequest
+	21, // 73: cairn.v1.Registry.Heartbeat:input_type -> cairn.v1.HeartbeatRequest
+	23, // 74: cairn.v1.Registry.Deregister:input_type -> cairn.v1.DeregisterRequest
+	25, // 75: cairn.v1.Registry.Drain:input_type -> cairn.v1.DrainRequest
+	27, // 76: cairn.v1.Registry.SetStatus:input_type -> cairn.v1.SetStatusRequest
+	29, // 77: cairn.v1.Registry.Edit:input_type -> cairn.v1.EditRequest
+	32, // 78: cairn.v1.Registry.Discover:input_type -> cairn.v1.DiscoverRequest
+	34, // 79: cairn.v1.Registry.Pick:input_type -> cairn.v1.PickRequest
+	36, // 80: cairn.v1.Registry.Watch:input_type -> cairn.v1.WatchRequest
+	39, // 81: cairn.v1.Registry.ListServices:input_type -> cairn.v1.ListServicesRequest
+	43, // 82: cairn.v1.Registry.ListInstances:input_type -> cairn.v1.ListInstancesRequest
+	45, // 83: cairn.v1.Registry.Subscribers:input_type -> cairn.v1.SubscribersRequest
+	50, // 84: cairn.v1.Registry.History:input_type -> cairn.v1.ServiceHistoryRequest
+	53, // 85: cairn.v1.Registry.Inspect:input_type -> cairn.v1.InspectInstanceRequest
+	19, // 86: cairn.v1.Registry.Register:output_type -> cairn.v1.RegisterResponse
+	22, // 87: cairn.v1.Registry.Heartbeat:output_type -> cairn.v1.HeartbeatResponse
+	24, // 88: cairn.v1.Registry.Deregister:output_type -> cairn.v1.DeregisterResponse
+	26, // 89: cairn.v1.Registry.Drain:output_type -> cairn.v1.DrainResponse
+	28, // 90: cairn.v1.Registry.SetStatus:output_type -> cairn.v1.SetStatusResponse
+	30, // 91: cairn.v1.Registry.Edit:output_type -> cairn.v1.EditResponse
+	33, // 92: cairn.v1.Registry.Discover:output_type -> cairn.v1.DiscoverResponse
+	35, // 93: cairn.v1.Registry.Pick:output_type -> cairn.v1.PickResponse
+	38, // 94: cairn.v1.Registry.Watch:output_type -> cairn.v1.WatchResponse
+	42, // 95: cairn.v1.Registry.ListServices:output_type -> cairn.v1.ListServicesResponse
+	44, // 96: cairn.v1.Registry.ListInstances:output_type -> cairn.v1.ListInstancesResponse
+	48, // 97: cairn.v1.Registry.Subscribers:output_type -> cairn.v1.SubscribersResponse
+	52, // 98: cairn.v1.Registry.History:output_type -> cairn.v1.ServiceHistoryResponse
+	54, // 99: cairn.v1.Registry.Inspect:output_type -> cairn.v1.InspectInstanceResponse
+	86, // [86:100] is the sub-list for method output_type
+	72, // [72:86] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_proto_cairn_v1_registry_proto_init() }
@@ -5719,7 +5904,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[8].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*Instance); i {
+			switch v := v.(*InstanceDecision); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5731,7 +5916,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[9].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*InstanceId); i {
+			switch v := v.(*Instance); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5743,7 +5928,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[10].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*RegistryHeader); i {
+			switch v := v.(*InstanceId); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5755,7 +5940,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[11].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ReadOptions); i {
+			switch v := v.(*RegistryHeader); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5767,7 +5952,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[12].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*RegisterRequest); i {
+			switch v := v.(*ReadOptions); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5779,7 +5964,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[13].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*RegisterResult); i {
+			switch v := v.(*RegisterRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5791,7 +5976,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[14].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*RegisterResponse); i {
+			switch v := v.(*RegisterResult); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5803,7 +5988,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[15].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*Heartbeat); i {
+			switch v := v.(*RegisterResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5815,7 +6000,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[16].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*HeartbeatRequest); i {
+			switch v := v.(*Heartbeat); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5827,7 +6012,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[17].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*HeartbeatResponse); i {
+			switch v := v.(*HeartbeatRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5839,7 +6024,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[18].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*DeregisterRequest); i {
+			switch v := v.(*HeartbeatResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5851,7 +6036,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[19].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*DeregisterResponse); i {
+			switch v := v.(*DeregisterRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5863,7 +6048,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[20].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*DrainRequest); i {
+			switch v := v.(*DeregisterResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5875,7 +6060,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[21].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*DrainResponse); i {
+			switch v := v.(*DrainRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5887,7 +6072,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[22].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*SetStatusRequest); i {
+			switch v := v.(*DrainResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5899,7 +6084,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[23].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*SetStatusResponse); i {
+			switch v := v.(*SetStatusRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5911,7 +6096,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[24].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*EditRequest); i {
+			switch v := v.(*SetStatusResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5923,7 +6108,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[25].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*EditResponse); i {
+			switch v := v.(*EditRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5935,7 +6120,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[26].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*Selector); i {
+			switch v := v.(*EditResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5947,7 +6132,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[27].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*DiscoverRequest); i {
+			switch v := v.(*Selector); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5959,7 +6144,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[28].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*DiscoverResponse); i {
+			switch v := v.(*DiscoverRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5971,7 +6156,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[29].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*PickRequest); i {
+			switch v := v.(*DiscoverResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5983,7 +6168,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[30].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*PickResponse); i {
+			switch v := v.(*PickRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -5995,7 +6180,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[31].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*WatchRequest); i {
+			switch v := v.(*PickResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6007,7 +6192,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[32].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*InstanceChange); i {
+			switch v := v.(*WatchRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6019,7 +6204,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[33].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*WatchResponse); i {
+			switch v := v.(*InstanceChange); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6031,7 +6216,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[34].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ListServicesRequest); i {
+			switch v := v.(*WatchResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6043,7 +6228,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[35].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ServiceSummary); i {
+			switch v := v.(*ListServicesRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6055,7 +6240,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[36].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ServiceCounts); i {
+			switch v := v.(*ServiceSummary); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6067,7 +6252,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[37].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ListServicesResponse); i {
+			switch v := v.(*ServiceCounts); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6079,7 +6264,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[38].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ListInstancesRequest); i {
+			switch v := v.(*ListServicesResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6091,7 +6276,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[39].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ListInstancesResponse); i {
+			switch v := v.(*ListInstancesRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6103,7 +6288,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[40].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*SubscribersRequest); i {
+			switch v := v.(*ListInstancesResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6115,7 +6300,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[41].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*SubscriberPage); i {
+			switch v := v.(*SubscribersRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6127,7 +6312,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[42].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*Subscriber); i {
+			switch v := v.(*SubscriberPage); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6139,7 +6324,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[43].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*SubscribersResponse); i {
+			switch v := v.(*Subscriber); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6151,7 +6336,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[44].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ServiceEvent); i {
+			switch v := v.(*SubscribersResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6163,7 +6348,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[45].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ServiceHistoryRequest); i {
+			switch v := v.(*ServiceEvent); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6175,7 +6360,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[46].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ServiceHealthPoint); i {
+			switch v := v.(*ServiceHistoryRequest); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6187,7 +6372,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[47].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ServiceHistoryResponse); i {
+			switch v := v.(*ServiceHealthPoint); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6199,7 +6384,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[48].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*InspectInstanceRequest); i {
+			switch v := v.(*ServiceHistoryResponse); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -6211,6 +6396,18 @@ func file_proto_cairn_v1_registry_proto_init() {
 			}
 		}
 		file_proto_cairn_v1_registry_proto_msgTypes[49].Exporter = func(v interface{}, i int) interface{} {
+			switch v := v.(*InspectInstanceRequest); i {
+			case 0:
+				return &v.state
+			case 1:
+				return &v.sizeCache
+			case 2:
+				return &v.unknownFields
+			default:
+				return nil
+			}
+		}
+		file_proto_cairn_v1_registry_proto_msgTypes[50].Exporter = func(v interface{}, i int) interface{} {
 			switch v := v.(*InspectInstanceResponse); i {
 			case 0:
 				return &v.state
@@ -6222,7 +6419,7 @@ func file_proto_cairn_v1_registry_proto_init() {
 				return nil
 			}
 		}
-		file_proto_cairn_v1_registry_proto_msgTypes[53].Exporter = func(v interface{}, i int) interface{} {
+		file_proto_cairn_v1_registry_proto_msgTypes[54].Exporter = func(v interface{}, i int) interface{} {
 			switch v := v.(*SubscribersResponse_Unanswered); i {
 			case 0:
 				return &v.state
@@ -6241,20 +6438,20 @@ func file_proto_cairn_v1_registry_proto_init() {
 		(*Check_Grpc)(nil),
 		(*Check_Ttl)(nil),
 	}
-	file_proto_cairn_v1_registry_proto_msgTypes[8].OneofWrappers = []interface{}{}
-	file_proto_cairn_v1_registry_proto_msgTypes[13].OneofWrappers = []interface{}{}
-	file_proto_cairn_v1_registry_proto_msgTypes[24].OneofWrappers = []interface{}{}
-	file_proto_cairn_v1_registry_proto_msgTypes[34].OneofWrappers = []interface{}{}
+	file_proto_cairn_v1_registry_proto_msgTypes[9].OneofWrappers = []interface{}{}
+	file_proto_cairn_v1_registry_proto_msgTypes[14].OneofWrappers = []interface{}{}
+	file_proto_cairn_v1_registry_proto_msgTypes[25].OneofWrappers = []interface{}{}
 	file_proto_cairn_v1_registry_proto_msgTypes[35].OneofWrappers = []interface{}{}
-	file_proto_cairn_v1_registry_proto_msgTypes[42].OneofWrappers = []interface{}{}
+	file_proto_cairn_v1_registry_proto_msgTypes[36].OneofWrappers = []interface{}{}
 	file_proto_cairn_v1_registry_proto_msgTypes[43].OneofWrappers = []interface{}{}
+	file_proto_cairn_v1_registry_proto_msgTypes[44].OneofWrappers = []interface{}{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: file_proto_cairn_v1_registry_proto_rawDesc,
-			NumEnums:      3,
-			NumMessages:   54,
+			NumEnums:      4,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -57,9 +57,9 @@ type RegistryClient interface {
 	// Takes an instance out of use, whatever its checks say, or returns it to use.
 	Drain(ctx context.Context, in *DrainRequest, opts ...grpc.CallOption) (*DrainResponse, error)
 	// Sets an instance's state by hand. That state overrides its TTL and checks until it is cleared, also after a new
-	// registration.
+	// registration. An unhealthy state outlasts a removal by a week, for the same id and address.
 	SetStatus(ctx context.Context, in *SetStatusRequest, opts ...grpc.CallOption) (*SetStatusResponse, error)
-	// Changes an instance's weight and metadata until its next registration. Its generation, TTL and checks go on.
+	// Changes an instance's weight and metadata until its program starts again. Its generation, TTL and checks go on.
 	Edit(ctx context.Context, in *EditRequest, opts ...grpc.CallOption) (*EditResponse, error)
 	// Lists the instances of one service, ordered by id.
 	Discover(ctx context.Context, in *DiscoverRequest, opts ...grpc.CallOption) (*DiscoverResponse, error)
@@ -249,9 +249,9 @@ type RegistryServer interface {
 	// Takes an instance out of use, whatever its checks say, or returns it to use.
 	Drain(context.Context, *DrainRequest) (*DrainResponse, error)
 	// Sets an instance's state by hand. That state overrides its TTL and checks until it is cleared, also after a new
-	// registration.
+	// registration. An unhealthy state outlasts a removal by a week, for the same id and address.
 	SetStatus(context.Context, *SetStatusRequest) (*SetStatusResponse, error)
-	// Changes an instance's weight and metadata until its next registration. Its generation, TTL and checks go on.
+	// Changes an instance's weight and metadata until its program starts again. Its generation, TTL and checks go on.
 	Edit(context.Context, *EditRequest) (*EditResponse, error)
 	// Lists the instances of one service, ordered by id.
 	Discover(context.Context, *DiscoverRequest) (*DiscoverResponse, error)
