@@ -1,7 +1,7 @@
 # Targets for libFuzzer. The test runs their seeds in every build, and `run` builds the fuzzer with clang.
 file(GLOB targets CONFIGURE_DEPENDS *target.cc *targets.cc)
 # The libraries of these parsers would bring most of the server along.
-list(APPEND targets ${PROJECT_SOURCE_DIR}/server/api/consul/consul_filter.cc
+list(APPEND targets ${PROJECT_SOURCE_DIR}/server/api/consul/catalog/consul_filter.cc
                     ${PROJECT_SOURCE_DIR}/server/services/access/jwt.cc)
 set(parsers cairn_config_files cairn_etcd_files cairn_gossip cairn_http cairn_mdns cairn_memory_engines
             cairn_transport cairn_zookeeper_rules re2::re2 PkgConfig::CJOSE)

@@ -2,7 +2,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "server/api/consul/consul_filter.h"
+#include "server/api/consul/catalog/consul_filter.h"
 #include "tests/fuzz/target.h"
 
 namespace cairn::fuzz {

@@ -1,22 +1,20 @@
 #include "server/api/consul/consul_door.h"
 
-#include "server/api/consul/agent_registrations.h"
-#include "server/api/consul/catalog_registration.h"
-#include "server/api/consul/check_reports.h"
-#include "server/api/consul/maintenance.h"
-#include "server/api/consul/read_routes.h"
+#include "server/api/consul/catalog/read_routes.h"
+#include "server/api/consul/registrations/agent_registrations.h"
+#include "server/api/consul/registrations/catalog_registration.h"
+#include "server/api/consul/registrations/check_reports.h"
+#include "server/api/consul/registrations/maintenance.h"
 #include "server/api/consul/unserved_routes.h"
 
 namespace cairn::server {
 
 ConsulDoor::ConsulDoor(const ConsulDoorOptions& options)
     : options_(std::make_shared<const ConsulDoorOptions>(options)) {
-  const auto changes = std::make_shared<InstanceChanges>(options_);
   reader_ = std::make_shared<ConsulReader>(options_);
-  agent_ = std::make_shared<AgentRegistrations>(options_, changes);
-  catalog_ = std::make_shared<CatalogRegistrations>(options_, changes);
+  agent_ = std::make_shared<AgentRegistrations>(options_);
+  catalog_ = std::make_shared<CatalogRegistrations>(options_);
   reports_ = std::make_shared<CheckReports>(options_);
-  maintenance_ = std::make_shared<ConsulMaintenance>(options_, changes);
 }
 
 void ConsulDoor::AddTo(HttpRouter& router) {
@@ -24,7 +22,7 @@ void ConsulDoor::AddTo(HttpRouter& router) {
   AddHealthReads(router, *reader_);
   agent_->AddTo(router);
   catalog_->AddTo(router);
-  maintenance_->AddTo(router);
+  AddMaintenanceRoutes(router, options_);
   reports_->AddTo(router);
   AddAgentReads(router, *reader_, options_);
   AddStatusRoutes(router, options_);

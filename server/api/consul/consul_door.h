@@ -2,11 +2,7 @@
 // lists the paths. Each member is the agent of every caller, and a caller's address is its node
 // (consul_instance.h).
 //
-// This class only assembles the parts:
-//
-//   reads          ConsulReader, with the routes of read_routes.h
-//   registrations  AgentRegistrations and CatalogRegistrations, which write through InstanceChanges
-//   checks         CheckReports and ConsulMaintenance
+// This class only assembles the reads of catalog/ and the writes of registrations/.
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      the routes keep the parts alive.
@@ -15,8 +11,8 @@
 
 #include <memory>
 
-#include "server/api/consul/door_options.h"
-#include "server/api/consul/service_findings.h"
+#include "server/api/consul/registrations/service_findings.h"
+#include "server/api/consul/shared/door_options.h"
 #include "server/wire/http/http_router.h"
 
 namespace cairn::server {
@@ -24,7 +20,6 @@ namespace cairn::server {
 class AgentRegistrations;
 class CatalogRegistrations;
 class CheckReports;
-class ConsulMaintenance;
 class ConsulReader;
 
 class ConsulDoor {
@@ -41,7 +36,6 @@ class ConsulDoor {
   std::shared_ptr<AgentRegistrations> agent_;
   std::shared_ptr<CatalogRegistrations> catalog_;
   std::shared_ptr<CheckReports> reports_;
-  std::shared_ptr<ConsulMaintenance> maintenance_;
 };
 
 }  // namespace cairn::server

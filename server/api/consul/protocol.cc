@@ -1,10 +1,10 @@
 // Consul's HTTP API, on the client port and on ports of its own.
 #include "server/api/shared/protocol.h"
 
-#include "server/api/consul/bridge_findings.h"
 #include "server/api/consul/consul_door.h"
-#include "server/api/consul/consul_store.h"
-#include "server/api/consul/lock_findings.h"
+#include "server/api/consul/keys/consul_store.h"
+#include "server/api/consul/keys/lock_findings.h"
+#include "server/api/consul/registrations/bridge_findings.h"
 #include "server/settings/ceilings.h"
 
 namespace cairn::server {

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "common/dns/dns_source.h"
-#include "server/api/dns/failing_nodes.h"
 #include "server/api/dns/node_records.h"
 #include "server/services/registry/registry.h"
 
@@ -20,11 +19,10 @@ class RegistryDnsSource final : public DnsSource {
   // `shown` returns the services and nodes that a query may see.
   explicit RegistryDnsSource(
       const Registry& registry, std::function<Visible()> shown = [] { return Visible(); })
-      : registry_(registry), shown_(std::move(shown)), nodes_(registry), failing_(registry) {}
+      : registry_(registry), shown_(std::move(shown)), nodes_(registry) {}
 
   bool Knows(const DnsSubject&) const override { return registry_.ready(); }
   void Visit(const std::string& name_space, const std::string& service, const Visitor& visit) const override {
-    failing_.Refresh();
     const Visible shown = shown_();
     RegistryScope scope{.name_space = name_space, .service = service, .as_shown = true};
     bool exists = false;
@@ -32,11 +30,7 @@ class RegistryDnsSource final : public DnsSource {
       exists = true;
       if (!shown.Service(instance.namespace_(), instance.service()))
         return service.empty() || scope.ignores_case;
-      if (!failing_.Hosts(instance)) return visit(instance);
-      // The name still exists, so the instance is shown as failed and not left out.
-      v1::Instance failed;
-      failed.set_state(v1::INSTANCE_STATE_CRITICAL);
-      return visit(failed);
+      return visit(instance);
     };
     registry_.Visit(scope, show);
     // Whoever may register `WEB` must not add to the answers for an existing `web`.
@@ -44,10 +38,9 @@ class RegistryDnsSource final : public DnsSource {
     if (!exists) registry_.Visit(scope, show);
   }
   Version VersionOf(const std::string& name_space, const std::string& service) const override {
-    failing_.Refresh();
     if (const uint64_t id = shown_().id(); std::exchange(shown_id_, id) != id) ++changes_of_rights_;
     return {registry_.ChangedAt({name_space, service, /*ignores_case=*/true}).value(),
-            registry_.rebuilds() + failing_.version() + changes_of_rights_};
+            registry_.rebuilds() + changes_of_rights_};
   }
   uint32_t Serial() const override { return static_cast<uint32_t>(registry_.ChangedAt({}).value()); }
 
@@ -65,7 +58,6 @@ class RegistryDnsSource final : public DnsSource {
   mutable uint64_t shown_id_ = 0;
   mutable uint64_t changes_of_rights_ = 0;
   DnsNodes nodes_;
-  mutable FailingNodes failing_;
 };
 
 }  // namespace cairn::server

@@ -120,7 +120,7 @@ class Composer {
     std::string text;
     for (const Entry* entry : page.entries) {
       if (!Shows(*entry)) continue;
-      AppendInstance(format_, entry->instance->whole(), entry->action, entry->is_standby, &text);
+      AppendInstance(format_, *entry->instance, entry->action, entry->is_standby, &text);
       ++budget_.instances;
     }
     return CompressPart(text);
@@ -132,8 +132,7 @@ class Composer {
       if (found == at->second.entries.end() || !Shows(found->second) || !Shows(*found->second.page)) continue;
       std::string text;
       // Owners and deploy tools read one instance, and callers do not. So a standby has its own status here.
-      AppendInstance(format_, found->second.instance->whole(), found->second.action, /*is_standby=*/false,
-                     &text);
+      AppendInstance(format_, *found->second.instance, found->second.action, /*is_standby=*/false, &text);
       ++budget_.instances;
       const Frame frame = RootFrame(format_, "instance");
       body_.Add(frame.begin);

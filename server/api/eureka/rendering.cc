@@ -85,7 +85,8 @@ class InstanceWriter {
  public:
   InstanceWriter(Format format, std::string* out) : is_json_(format == Format::kJson), out_(*out) {}
 
-  void Write(const v1::Instance& instance, Action action, bool is_standby) {
+  void Write(const CatalogInstance& stored, Action action, bool is_standby) {
+    const v1::Instance& instance = stored.whole();
     constexpr std::string_view kActions[] = {"ADDED", "MODIFIED", "DELETED"};
     constexpr int64_t kMaxInt = std::numeric_limits<int32_t>::max();
     out_ += is_json_ ? "{" : "<instance>";
@@ -93,9 +94,9 @@ class InstanceWriter {
     Text("hostName", StoredText(instance, kHostKey, instance.address()));
     Text("app", absl::AsciiStrToUpper(instance.service()));
     Text("ipAddr", instance.address());
-    Text("status", NameOf(is_standby ? kStandbyStatus : ShownStatus(instance)));
+    Text("status", NameOf(is_standby ? kStandbyStatus : ShownStatus(stored.shown)));
     Text(is_json_ ? "overriddenStatus" : "overriddenstatus",
-         NameOf(OverrideOf(instance).value_or(InstanceStatus::kUnknown)));
+         NameOf(OverrideOf(stored.shown).value_or(InstanceStatus::kUnknown)));
     for (const PortField& port : kPortFields) WritePort(instance, port);
     Number("countryId", StoredNumber(instance, kCountryKey, kDefaultCountry, kMaxInt));
     WriteDataCenter(instance);
@@ -261,7 +262,7 @@ Frame RootFrame(Format format, std::string_view name) {
   return {absl::StrCat("{\"", ToAbsl(name), "\":"), "}"};
 }
 
-void AppendInstance(Format format, const v1::Instance& instance, Action action, bool is_standby,
+void AppendInstance(Format format, const CatalogInstance& instance, Action action, bool is_standby,
                     std::string* out) {
   if (!out->empty()) *out += SeparatorOf(format);
   InstanceWriter(format, out).Write(instance, action, is_standby);

@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "proto/cairn/v1/registry.pb.h"
 #include "server/api/eureka/fields.h"
+#include "server/services/registry/catalog.h"
 
 namespace cairn::server::eureka {
 
@@ -41,8 +41,7 @@ Frame RootFrame(Format format, std::string_view name);
 inline std::string_view SeparatorOf(Format format) { return format == Format::kJson ? "," : ""; }
 
 // Appends one element of a list of instances, after a separator if `out` is not empty.
-// `instance` is the form that was registered.
-void AppendInstance(Format format, const v1::Instance& instance, Action action, bool is_standby,
+void AppendInstance(Format format, const CatalogInstance& instance, Action action, bool is_standby,
                     std::string* out);
 
 }  // namespace cairn::server::eureka

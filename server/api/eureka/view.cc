@@ -23,7 +23,7 @@ constexpr size_t kMaxRemovedBytes = 64 << 20;
 constexpr size_t kMemoryOfEntry = 1 << 10;  // beside two copies of the instance
 
 RegistryScope ScopeOf(std::string service = "") {
-  return {std::string(kDefaultNamespace), std::move(service)};
+  return {.name_space = std::string(kDefaultNamespace), .service = std::move(service), .as_shown = true};
 }
 
 size_t MetadataBytesOf(const v1::Instance& instance) {
@@ -173,7 +173,7 @@ void View::UpdateApplication(Application& application, absl::Duration recent_unt
       Entry& entry = application.entries[instance.id()];
       if (std::exchange(entry.seen_in, updates_) == updates_) return true;
       const bool is_listed = entry.instance != nullptr && entry.action != Action::kDeleted;
-      if (!is_listed || &entry.instance->whole() != &instance) {
+      if (!is_listed || &entry.instance->shown != &instance) {
         entry.instance = registry_.FindInstance(kDefaultNamespace, service, instance.id());
         entry.changed_in = updates_;
         if (entry.page != nullptr) entry.page->DropParts();

@@ -25,7 +25,7 @@
 namespace cairn::server::eureka {
 namespace {
 
-constexpr int kMaxAttempts = 20;
+using Step = InstanceStep::Kind;
 
 // The instance that a path names.
 struct Target {
@@ -89,210 +89,102 @@ void RenewLease(Registry& registry, const Target& target, HttpReply reply) {
       });
 }
 
-// A write that depends on the instance's current form. Each pending step keeps the object alive.
-class Change : public std::enable_shared_from_this<Change> {
- public:
-  Change(const ApiContext& context, Reads& reads, Target target, HttpReply reply)
-      : context_(context),
-        reads_(reads),
-        registry_(context.registry),
-        target_(std::move(target)),
-        reply_(std::move(reply)) {}
-
-  void Register(Registration registration) {
-    success_ = 204;
-    may_create_ = true;
-    Run([this, registration = std::move(registration)](const CatalogInstance* stored) {
-      const int64_t timestamp = DirtyTimestamp(registration.instance);
-      if (stored != nullptr && timestamp != 0 && timestamp < DirtyTimestamp(stored->shown)) return Succeed();
-      const bool has_override = stored != nullptr && OverrideOf(stored->shown).has_value();
-      const std::optional<InstanceStatus> overridden = has_override ? std::nullopt : registration.overridden;
-      v1::Instance instance = registration.instance;
-      if (stored != nullptr && IsPutInService(*stored, instance)) instance.set_state(stored->reported);
-      Replace(stored, std::move(instance),
-              [this, overridden] { overridden.has_value() ? SetOverride(overridden) : Succeed(); });
-    });
+// Another API may have registered the instance under a name with capitals. The first match wins, as in the
+// view.
+void FindSpelling(const ApiContext& context, Reads& reads, const Caller& caller, Target* target) {
+  for (const std::string& name : reads.ServicesOf(target->service)) {
+    const storage::Need need = storage::Need::Service(internal::SERVICE_WRITE, kDefaultNamespace, name);
+    if (context.registry.FindInstance(kDefaultNamespace, name, target->id) == nullptr ||
+        !context.kernel.Allows(caller, need))
+      continue;
+    target->service = name;
+    return;
   }
+}
 
-  void Renew(int64_t client_timestamp) {
-    Run([this, client_timestamp](const CatalogInstance* stored) {
-      if (IsOutdated(*stored, client_timestamp)) return reply_(EmptyResponse(404));
-      RenewLease(registry_, target_, std::move(reply_));
-    });
+absl::Status CheckWrite(const ApiContext& context, const Caller& caller, const Target& target) {
+  return context.kernel.Check(
+      caller, storage::Need::Service(internal::SERVICE_WRITE, kDefaultNamespace, target.service));
+}
+
+// Plans a write to a registered instance.
+using PlanWrite = std::function<absl::Status(const CatalogInstance& stored, InstancePlan* plan)>;
+
+// With `renews`, a heartbeat follows the plan.
+void ChangeInstance(const ApiContext& context, Reads& reads, Target named, PlanWrite write, HttpReply reply,
+                    bool renews = false) {
+  const Caller caller = reply.caller();
+  const auto target = std::make_shared<Target>(std::move(named));
+  context.registry.Change(
+      caller,
+      [&context, &reads, caller, target, write = std::move(write)](InstancePlan* plan) {
+        if (target->Find(context.registry) == nullptr) FindSpelling(context, reads, caller, target.get());
+        if (absl::Status status = CheckWrite(context, caller, *target); !status.ok()) return status;
+        const CatalogInstancePtr stored = target->Find(context.registry);
+        return stored == nullptr ? absl::NotFoundError("") : write(*stored, plan);
+      },
+      [&context, target, renews, reply = std::move(reply)](const absl::Status& status) mutable {
+        if (status.ok() && renews) return RenewLease(context.registry, *target, std::move(reply));
+        reply(status.ok() ? EmptyResponse(200) : WriteFailure(status));
+      });
+}
+
+// The drain ends last, so the instance never shows a state between the old and the new override.
+void PlanOverride(const v1::Instance& instance, std::optional<InstanceStatus> status, InstancePlan* plan) {
+  v1::InstanceId named;
+  Target{instance.service(), instance.id()}.CopyTo(&named);
+  if (status == InstanceStatus::kOutOfService) return plan->Add(Step::kDrain, named);
+  const std::string note = status == InstanceStatus::kUnknown ? kUnknownNote : "";
+  plan->Add(Step::kSetState, named, status.has_value() ? StateOf(*status) : v1::INSTANCE_STATE_UNSPECIFIED,
+            note);
+  if (instance.draining()) plan->Add(Step::kEndDrain, named, {}, note);
+}
+
+void PlanRegistration(const CatalogInstance* stored, const Registration& registration, InstancePlan* plan) {
+  const int64_t timestamp = DirtyTimestamp(registration.instance);
+  if (stored != nullptr && timestamp != 0 && timestamp < DirtyTimestamp(stored->shown)) return;
+  v1::Instance instance = registration.instance;
+  if (stored != nullptr && IsPutInService(*stored, instance)) instance.set_state(stored->reported);
+  instance.set_generation(stored == nullptr ? 0 : stored->shown.generation());
+  plan->steps.push_back({Step::kRegister, std::move(instance)});
+  if (registration.overridden.has_value() && (stored == nullptr || !OverrideOf(stored->whole()).has_value()))
+    PlanOverride(registration.instance, registration.overridden, plan);
+}
+
+// `status` becomes the instance's own, until the instance registers another.
+absl::Status PlanEndOfOverride(std::optional<InstanceStatus> status, const CatalogInstance& stored,
+                               InstancePlan* plan) {
+  const v1::Instance& whole = stored.whole();
+  // Another API's client reports its state itself, and a registration would revive an expired instance.
+  const bool takes_status = status.has_value() && IsEurekaClient(whole) && !whole.expired();
+  if (takes_status && status == InstanceStatus::kUp) {
+    // Unlike a registration, a report needs no right on the instance's VIPs.
+    plan->Add(Step::kReport, whole, v1::INSTANCE_STATE_PASSING);
+  } else if (takes_status && OverrideOf(whole).has_value()) {
+    plan->steps.push_back({Step::kRegister, whole});
+    SetOwnStatus(*status, &plan->steps.back().instance);
   }
+  PlanOverride(whole, std::nullopt, plan);
+  return absl::OkStatus();
+}
 
-  void Remove() {
-    Run([this](const CatalogInstance* /*stored*/) {
-      v1::DeregisterRequest request;
-      target_.CopyTo(request.add_instances());
-      registry_.Deregister(reply_.caller(), std::move(request),
-                           Then<v1::DeregisterResponse>([this](const auto& response) {
-                             reply_(EmptyResponse(response.not_found().empty() ? 200 : 404));
-                           }));
-    });
-  }
+// A manual PASSING would hide every later failure, so UP only replaces the instance's own status.
+absl::Status PlanStatus(InstanceStatus status, const CatalogInstance& stored, InstancePlan* plan) {
+  if (status == InstanceStatus::kUp) return PlanEndOfOverride(status, stored, plan);
+  // Eureka's server sets no override if the instance has that status already.
+  const v1::Instance& whole = stored.whole();
+  if (!IsEurekaClient(whole) || whole.expired() || ShownStatus(whole) != status)
+    PlanOverride(whole, status, plan);
+  return absl::OkStatus();
+}
 
-  // A manual PASSING would hide every later failure, so UP only replaces the instance's own status.
-  void Override(InstanceStatus status) {
-    if (status == InstanceStatus::kUp) return RemoveOverride(status);
-    Run([this, status](const CatalogInstance* stored) {
-      // Eureka's server sets no override if the instance has that status already.
-      const v1::Instance& shown = stored->shown;
-      IsEurekaClient(shown) && !shown.expired() && ShownStatus(shown) == status ? Succeed()
-                                                                                : SetOverride(status);
-    });
-  }
-
-  // `status` becomes the instance's own, until the instance registers another.
-  void RemoveOverride(std::optional<InstanceStatus> status) {
-    Run([this, status](const CatalogInstance* stored) {
-      // Another API's client reports its state itself, and a registration would revive an expired instance.
-      const bool applies = status.has_value() && IsEurekaClient(stored->shown) && !stored->shown.expired() &&
-                           (status == InstanceStatus::kUp || OverrideOf(stored->shown).has_value());
-      if (!applies) return SetOverride(std::nullopt);
-      if (status == InstanceStatus::kUp) return PutInService(*stored);
-      v1::Instance instance = stored->whole();
-      SetOwnStatus(*status, &instance);
-      Replace(stored, std::move(instance), [this] { SetOverride(std::nullopt); });
-    });
-  }
-
-  void AddMetadata(const std::vector<std::pair<std::string, std::string>>& pairs) {
-    Run([this, pairs](const CatalogInstance* stored) {
-      // A registration would restart another API's TTL and checks, and outdate its owner's generation.
-      const bool is_monitored = stored->shown.ttl_s() != 0 || !stored->shown.checks().empty();
-      if (is_monitored && !IsEurekaClient(stored->shown)) {
-        return reply_(JsonError(
-            absl::FailedPreconditionError("another API has registered this instance with a TTL or checks"),
-            "change its metadata through that API"));
-      }
-      // A registration would start the lease again.
-      if (stored->shown.expired()) return reply_(EmptyResponse(404));
-      v1::Instance instance = stored->whole();
-      instance.set_state(stored->reported);
-      for (const auto& [key, value] : pairs) meaning::SetMetadata(key, value, &instance);
-      Replace(stored, std::move(instance), [this] { Succeed(); });
-    });
-  }
-
- private:
-  using Step = std::function<void(const CatalogInstance* stored)>;
-
-  // Returns a callback that answers an error, and otherwise calls `next`.
-  template <typename Response, typename Next>
-  Registry::Done<Response> Then(Next next) {
-    return [self = shared_from_this(), next = std::move(next)](const absl::StatusOr<Response>& response) {
-      if (!response.ok()) return self->reply_(WriteFailure(response.status()));
-      next(*response);
-    };
-  }
-
-  // Calls `step` with the instance as it is after a linearizable barrier, if the caller may write it.
-  // `stored` is null only for a registration.
-  void Run(Step step) {
-    step_ = std::move(step);
-    Attempt();
-  }
-
-  void Attempt() {
-    if (++attempts_ > kMaxAttempts)
-      return reply_(WriteFailure(absl::UnavailableError("other requests keep changing this instance")));
-    registry_.Barrier(context_.member, {}, Then<v1::RegistryHeader>([this](const auto& /*header*/) {
-                        if (!may_create_ && target_.Find(registry_) == nullptr) FindService();
-                        Authorize();
-                      }));
-  }
-
-  // Another API may have registered the instance under a name with capitals. The first match wins, as in the
-  // view.
-  void FindService() {
-    for (const std::string& name : reads_.ServicesOf(target_.service)) {
-      const storage::Need need = storage::Need::Service(internal::SERVICE_WRITE, kDefaultNamespace, name);
-      if (registry_.FindInstance(kDefaultNamespace, name, target_.id) == nullptr ||
-          !context_.kernel.Allows(reply_.caller(), need))
-        continue;
-      target_.service = name;
-      return;
-    }
-  }
-
-  void Authorize() {
-    registry_.AuthorizeWrite(reply_.caller(), "", target_.service,
-                             [self = shared_from_this()](const absl::Status& status) {
-                               if (!status.ok()) return self->reply_(WriteFailure(status));
-                               const CatalogInstancePtr stored = self->target_.Find(self->registry_);
-                               if (stored == nullptr && !self->may_create_)
-                                 return self->reply_(EmptyResponse(404));
-                               self->step_(stored.get());
-                             });
-  }
-
-  // A registration without `if_unchanged` would end a drain.
-  void Replace(const CatalogInstance* stored, v1::Instance instance, std::function<void()> next) {
-    v1::RegisterRequest request;
-    request.set_if_unchanged(true);
-    instance.set_generation(stored == nullptr ? 0 : stored->shown.generation());
-    *request.add_instances() = std::move(instance);
-    registry_.Register(reply_.caller(), std::move(request),
-                       Then<v1::RegisterResponse>([this, next = std::move(next)](const auto& response) {
-                         const v1::RegisterResult& result = response.results(0);
-                         const absl::Status status(static_cast<absl::StatusCode>(result.code()),
-                                                   result.error());
-                         if (absl::IsNotFound(status) || status == StatusOf(ClientError::kInstanceReplaced))
-                           return Attempt();
-                         if (!status.ok()) return reply_(WriteFailure(status));
-                         next();
-                       }));
-  }
-
-  // Unlike a registration, a heartbeat needs no right on the instance's VIPs.
-  void PutInService(const CatalogInstance& stored) {
-    v1::HeartbeatRequest request;
-    v1::Heartbeat* report = request.add_heartbeats();
-    target_.CopyTo(report->mutable_instance());
-    report->mutable_instance()->set_generation(stored.shown.generation());
-    report->set_state(v1::INSTANCE_STATE_PASSING);
-    registry_.Heartbeat(reply_.caller(), std::move(request),
-                        Then<v1::HeartbeatResponse>([this](const auto& response) {
-                          response.not_found().empty() ? SetOverride(std::nullopt) : Attempt();
-                        }));
-  }
-
-  // The drain ends last, so the instance never shows a state between the old and the new override.
-  void SetOverride(std::optional<InstanceStatus> status) {
-    if (status == InstanceStatus::kOutOfService) return SetDrain(/*cancel=*/false, "");
-    v1::SetStatusRequest request;
-    target_.CopyTo(request.mutable_instance());
-    if (status.has_value()) request.set_state(StateOf(*status));
-    const std::string note = status == InstanceStatus::kUnknown ? kUnknownNote : "";
-    request.set_note(note);
-    registry_.SetStatus(reply_.caller(), std::move(request),
-                        Then<v1::SetStatusResponse>([this, note](const auto& response) {
-                          response.instance().draining() ? SetDrain(/*cancel=*/true, note) : Succeed();
-                        }));
-  }
-
-  void SetDrain(bool cancel, const std::string& note) {
-    v1::DrainRequest request;
-    target_.CopyTo(request.mutable_instance());
-    request.set_cancel(cancel);
-    request.set_note(note);
-    registry_.Drain(reply_.caller(), std::move(request),
-                    Then<v1::DrainResponse>([this](const auto& /*response*/) { Succeed(); }));
-  }
-
-  void Succeed() { reply_(EmptyResponse(success_)); }
-
-  const ApiContext& context_;
-  Reads& reads_;
-  Registry& registry_;
-  Target target_;
-  HttpReply reply_;
-  Step step_;
-  int success_ = 200;
-  bool may_create_ = false;
-  int attempts_ = 0;
-};
+absl::Status PlanMetadata(const std::vector<std::pair<std::string, std::string>>& pairs,
+                          const CatalogInstance& stored, InstancePlan* plan) {
+  if (stored.shown.expired()) return absl::NotFoundError("");
+  plan->steps.push_back({Step::kEdit, stored.whole()});
+  for (const auto& [key, value] : pairs) meaning::SetMetadata(key, value, &plan->steps.back().instance);
+  return absl::OkStatus();
+}
 
 HttpResponse BadRequest(const std::string& why) { return JsonError(absl::InvalidArgumentError(why)); }
 
@@ -313,7 +205,10 @@ void PutHeartbeat(const ApiContext& context, Reads& reads, Target target, const 
   if (stored != nullptr && !IsOutdated(*stored, timestamp))
     return RenewLease(context.registry, target, std::move(reply));
   // This member may not have applied the client's last registration yet.
-  std::make_shared<Change>(context, reads, std::move(target), std::move(reply))->Renew(timestamp);
+  const auto check = [timestamp](const CatalogInstance& current, InstancePlan* /*plan*/) {
+    return IsOutdated(current, timestamp) ? absl::NotFoundError("") : absl::OkStatus();
+  };
+  ChangeInstance(context, reads, std::move(target), check, std::move(reply), /*renews=*/true);
 }
 
 constexpr char kBadStatus[] = "?value= must be UP, DOWN, STARTING, OUT_OF_SERVICE or UNKNOWN";
@@ -323,7 +218,7 @@ void PutStatus(const ApiContext& context, Reads& reads, Target target, const Htt
   const std::string* value = request.Query("value");
   const std::optional<InstanceStatus> status = value == nullptr ? std::nullopt : ParseStatus(*value);
   if (!status.has_value()) return reply(BadRequest(kBadStatus));
-  std::make_shared<Change>(context, reads, std::move(target), std::move(reply))->Override(*status);
+  ChangeInstance(context, reads, std::move(target), std::bind_front(PlanStatus, *status), std::move(reply));
 }
 
 // Without a value, Eureka's server shows UNKNOWN until the instance has registered its own status again.
@@ -333,7 +228,8 @@ void DeleteStatus(const ApiContext& context, Reads& reads, Target target, const 
   std::optional<InstanceStatus> status = value == nullptr ? InstanceStatus::kUnknown : ParseStatus(*value);
   if (!status.has_value()) return reply(BadRequest(kBadStatus));
   if (status == InstanceStatus::kUnknown) status.reset();
-  std::make_shared<Change>(context, reads, std::move(target), std::move(reply))->RemoveOverride(status);
+  ChangeInstance(context, reads, std::move(target), std::bind_front(PlanEndOfOverride, status),
+                 std::move(reply));
 }
 
 void PutMetadata(const ApiContext& context, Reads& reads, Target target, const HttpRequest& request,
@@ -344,7 +240,8 @@ void PutMetadata(const ApiContext& context, Reads& reads, Target target, const H
     if (IsHiddenKey(key))
       return reply(BadRequest(absl::StrCat("the metadata key ", QuotedInMessage(key), " is reserved")));
   }
-  std::make_shared<Change>(context, reads, std::move(target), std::move(reply))->AddMetadata(request.query);
+  ChangeInstance(context, reads, std::move(target), std::bind_front(PlanMetadata, request.query),
+                 std::move(reply));
 }
 
 }  // namespace
@@ -356,9 +253,17 @@ void Writes::Post(const HttpRequest& request, HttpReply reply) {
   if (!registration.ok()) return reply(JsonError(registration.status()));
   if (RefuseWithoutLeader(context_, reply)) return;
   ++registrations_;
-  Target target{registration->instance.service(), registration->instance.id()};
-  std::make_shared<Change>(context_, reads_, std::move(target), std::move(reply))
-      ->Register(*std::move(registration));
+  const Caller caller = reply.caller();
+  context_.registry.Change(
+      caller,
+      [this, caller, registration = *std::move(registration)](InstancePlan* plan) {
+        const Target target{registration.instance.service(), registration.instance.id()};
+        PlanRegistration(target.Find(context_.registry).get(), registration, plan);
+        return CheckWrite(context_, caller, target);
+      },
+      [reply = std::move(reply)](const absl::Status& status) mutable {
+        reply(status.ok() ? EmptyResponse(204) : WriteFailure(status));
+      });
 }
 
 void Writes::Put(const HttpRequest& request, HttpReply reply) {
@@ -382,7 +287,11 @@ void Writes::Delete(const HttpRequest& request, HttpReply reply) {
   const Target target = TargetOf(context_.registry, request.below);
   if (target.resource == "metadata") return reply(EmptyResponse(404));
   if (target.resource == "status") return DeleteStatus(context_, reads_, target, request, std::move(reply));
-  std::make_shared<Change>(context_, reads_, target, std::move(reply))->Remove();
+  const auto remove = [](const CatalogInstance& stored, InstancePlan* plan) {
+    plan->Add(Step::kRemove, stored.shown);
+    return absl::OkStatus();
+  };
+  ChangeInstance(context_, reads_, target, remove, std::move(reply));
 }
 
 void Writes::AddMetrics(MetricFamilies* out) const {

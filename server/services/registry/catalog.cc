@@ -36,6 +36,24 @@ std::string FoldedKeyOf(std::string_view name_space, std::string_view service) {
   return KeyOf(name_space, absl::AsciiStrToLower(ToAbsl(service)));
 }
 
+void ShowWithHost(const HostTrouble* host, Revision mod_revision, CatalogInstance* instance) {
+  if (instance->registered == nullptr) {
+    instance->registered = std::make_shared<const cairn::v1::Instance>(instance->shown);
+  } else {
+    instance->shown = *instance->registered;
+  }
+  instance->shown.set_mod_revision(mod_revision.value());
+  ShowToCallers(host, &instance->shown);
+  instance->encoded = instance->shown.SerializeAsString();
+}
+
+CatalogInstancePtr CopyWithHost(const CatalogInstance& instance, const HostTrouble* host,
+                                Revision mod_revision) {
+  auto copy = std::make_shared<CatalogInstance>(instance);
+  ShowWithHost(host, mod_revision, copy.get());
+  return copy;
+}
+
 }  // namespace
 
 void AppendField(int number, std::string_view bytes, std::string* out) {
@@ -54,13 +72,8 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
   auto instance = std::make_shared<CatalogInstance>();
   instance->encoded = storage::EncodeInstance(record, mod_revision);
   if (!instance->shown.ParseFromString(instance->encoded)) return nullptr;
-  const meaning::ImpliedFields implied(instance->shown);
-  if (HasSecrets(instance->shown) || !implied.empty()) {
-    instance->registered = std::make_unique<const cairn::v1::Instance>(instance->shown);
-    implied.WriteTo(&instance->shown);
-    RedactSecrets(&instance->shown);
-    instance->encoded = instance->shown.SerializeAsString();
-  }
+  if (HasSecrets(instance->shown) || !meaning::ImpliedFields(instance->shown).empty())
+    ShowWithHost(nullptr, mod_revision, instance.get());
   instance->lease = record.lease();
   instance->reported = record.reported();
   instance->put_off_s = record.put_off_s();
@@ -81,6 +94,7 @@ void Catalog::BeginAt(Revision revision) {
   by_key_.clear();
   by_folded_key_.clear();
   nodes_.clear();
+  troubled_nodes_.clear();
   empty_.clear();
   by_oldest_removal_.clear();
   by_change_.clear();
@@ -99,9 +113,50 @@ void Catalog::Load(std::string_view key, std::string_view record, Revision mod_r
   CatalogInstancePtr instance = DecodeInstance(record, mod_revision);
   CAIRN_CHECK(instance != nullptr) << "a stored record of an instance does not parse";
   CatalogService& service = ServiceOf(name.name_space, name.service);
+  Put(service, name.id, std::move(instance));
+  FollowNode(service, mod_revision, nullptr);
+}
+
+InstanceChanged Catalog::Put(CatalogService& service, std::string_view id, CatalogInstancePtr instance) {
+  if (const HostTrouble* host = TroubleOfHost(instance->shown))
+    instance = CopyWithHost(*instance, host, instance->mod_revision());
   Count(*instance, service, 1);
-  NoteNode(service, name.id, nullptr, instance.get());
-  service.instances.insert_or_assign(std::string(name.id), std::move(instance));
+  CatalogInstancePtr& place = service.instances[std::string(id)];
+  if (place != nullptr) Count(*place, service, -1);
+  NoteNode(service, id, place.get(), instance.get());
+  return {std::string(id), std::exchange(place, instance), std::move(instance)};
+}
+
+// Without `on_change`, the catalog is being loaded.
+void Catalog::FollowNode(const CatalogService& service, Revision revision, const OnChange& on_change) {
+  if (service.name.name_space != kConsulNodes) return;
+  const std::string& node = service.name.service;
+  const std::optional<HostTrouble> trouble =
+      service.instances.empty() ? std::nullopt : TroubleOfNode(service.instances.begin()->second->shown);
+  const auto known = troubled_nodes_.find(node);
+  if (known == troubled_nodes_.end() ? !trouble.has_value() : trouble == known->second) return;
+  troubled_nodes_.erase(node);
+  if (trouble.has_value()) troubled_nodes_.emplace(node, *trouble);
+  std::vector<const cairn::v1::Instance*> hosted;
+  VisitNode("default", node, [&hosted](const cairn::v1::Instance& instance) {
+    hosted.push_back(&instance);
+    return true;
+  });
+  for (const cairn::v1::Instance* one : hosted) {
+    CatalogService& of = *Find(one->namespace_(), one->service());
+    const CatalogInstance& before = *of.instances.at(one->id());
+    InstanceChanged change =
+        Put(of, one->id(), CopyWithHost(before, nullptr, std::max(revision, before.mod_revision())));
+    if (on_change == nullptr) continue;
+    NoteChange(of, revision);
+    on_change(of, std::move(change));
+  }
+}
+
+const HostTrouble* Catalog::TroubleOfHost(const cairn::v1::Instance& instance) const {
+  if (troubled_nodes_.empty()) return nullptr;
+  const auto found = troubled_nodes_.find(ToAbsl(HostOf(instance)));
+  return found == troubled_nodes_.end() ? nullptr : &found->second;
 }
 
 CatalogService* Catalog::Apply(std::string_view key, const std::string_view* record, Revision revision,
@@ -124,11 +179,7 @@ CatalogService* Catalog::Apply(std::string_view key, const std::string_view* rec
     const bool is_new = service == nullptr;
     if (is_new) service = &ServiceOf(name.name_space, name.service);
     if (!is_new && service->instances.empty()) std::erase(empty_, service);
-    Count(*instance, *service, 1);
-    CatalogInstancePtr& place = service->instances[std::string(name.id)];
-    if (place != nullptr) Count(*place, *service, -1);
-    NoteNode(*service, name.id, place.get(), instance.get());
-    *change = {std::string(name.id), std::exchange(place, instance), std::move(instance)};
+    *change = Put(*service, name.id, std::move(instance));
   }
   NoteChange(*service, revision);
   if (service->instances.empty()) NoteEmpty(*service);

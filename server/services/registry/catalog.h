@@ -3,8 +3,9 @@
 //
 // Thread safety: none; the core loop's thread.
 // Invariants:    after any changes up to revision R it shows the same instances as one rebuilt from the
-//                records at R. Instances never change: a change puts another in its place, so that pointers
-//                held beside it stay what they were.
+//                records at R. Only `shown.mod_revision` can be higher, after a change of the instance's
+//                host. Instances never change: a change puts another in its place, so that pointers held
+//                beside it stay what they were.
 #ifndef CAIRN_SERVER_SERVICES_REGISTRY_CATALOG_H_
 #define CAIRN_SERVER_SERVICES_REGISTRY_CATALOG_H_
 
@@ -26,6 +27,7 @@
 #include "absl/container/inlined_vector.h"
 #include "common/names/limits.h"
 #include "proto/cairn/v1/registry.pb.h"
+#include "server/services/registry/host_state.h"
 #include "server/services/registry/selector.h"
 #include "storage/ports/types.h"
 
@@ -41,9 +43,9 @@ struct CatalogTtlCheck {
 struct CatalogInstance {
   cairn::v1::Instance shown;
   std::string encoded;  // `shown`, serialized
-  // Null if it equals `shown`. It has the headers and bodies of the checks, and lacks the implied fields
-  // (common/instance/conventions.h).
-  std::unique_ptr<const cairn::v1::Instance> registered;
+  // The instance before ShowToCallers(), or null if that equals `shown`. It has the headers and bodies of the
+  // checks, and lacks the implied fields and the state of its host.
+  std::shared_ptr<const cairn::v1::Instance> registered;
   int64_t lease = 0;  // 0: permanent
   cairn::v1::InstanceState reported = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
   bool address_is_taken = false;  // A newer instance answers one of its checks.
@@ -115,6 +117,10 @@ class Catalog {
   // deleted. Answers the service that changed, nullptr for a key of another table or one that was not there.
   CatalogService* Apply(std::string_view key, const std::string_view* record, storage::Revision revision,
                         InstanceChanged* change);
+  // Call it after Apply() has changed `service`. If that is the record of a node, it changes the node's
+  // instances, and reports each one.
+  using OnChange = std::function<void(CatalogService& service, InstanceChanged change)>;
+  void FollowNode(const CatalogService& service, storage::Revision revision, const OnChange& on_change);
   // Everything up to `revision` has been applied.
   void Advance(storage::Revision revision) { revision_ = revision; }
 
@@ -143,6 +149,9 @@ class Catalog {
   void VisitNode(std::string_view name_space, std::string_view node,
                  const std::function<bool(const cairn::v1::Instance&)>& visit) const;
 
+  // Null if the instance's host passes.
+  const HostTrouble* TroubleOfHost(const cairn::v1::Instance& instance) const;
+
   // Of all its instances, sorted.
   static const std::vector<std::string>& TagsOf(const CatalogService& service);
   // The greatest of its instances. Unlike `changed`, which knows of removals that this member has seen, it is
@@ -168,6 +177,8 @@ class Catalog {
 
  private:
   CatalogService& ServiceOf(std::string_view name_space, std::string_view service);
+  // Adds or replaces an instance, and shows the state of its host.
+  InstanceChanged Put(CatalogService& service, std::string_view id, CatalogInstancePtr instance);
   void Count(const CatalogInstance& instance, CatalogService& service, int by);
   // That the instance has come, gone (nullptr) or is on another node.
   void NoteNode(const CatalogService& service, std::string_view id, const CatalogInstance* before,
@@ -184,6 +195,7 @@ class Catalog {
   absl::flat_hash_map<std::string, CatalogService*> by_key_;     // namespace NUL service
   absl::flat_hash_map<std::string, ServiceList> by_folded_key_;  // the same, with the service in lower case
   absl::btree_set<std::string> nodes_;  // of each instance: namespace NUL node NUL service NUL id
+  absl::flat_hash_map<std::string, HostTrouble> troubled_nodes_;
   absl::btree_map<std::string, storage::Revision> namespaces_changed_;
   storage::Revision changed_{1};
   // What began when the catalog did, and services that were forgotten since: nothing is known of changes up

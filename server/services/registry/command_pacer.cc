@@ -21,12 +21,17 @@ constexpr size_t kWaitingCommandBytes = 1 << 10;
 constexpr size_t kMaxWaitingCommandBytes = 64 << 20;
 
 size_t SpecBytes(const internal::RegistryCommand& command) {
-  return command.register_().spec().size() + command.edit().spec().size();
+  size_t bytes = command.register_().spec().size() + command.edit().spec().size();
+  for (const internal::RegistryCommand& step : command.steps().steps()) bytes += SpecBytes(step);
+  return bytes;
 }
 
 }  // namespace
 
 absl::Duration CommandPacer::CostOf(const internal::RegistryCommand& command) const {
+  absl::Duration of_steps;
+  for (const internal::RegistryCommand& step : command.steps().steps()) of_steps += CostOf(step);
+  if (command.has_steps()) return of_steps;
   size_t bytes = SpecBytes(command);
   int checks = command.register_().checks_size();
   const internal::InstanceKey* key = storage::InstanceNamedBy(command);

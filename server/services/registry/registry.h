@@ -28,6 +28,7 @@
 #include "proto/cairn/v1/registry.pb.h"
 #include "server/access/caller.h"
 #include "server/core/kernel/table_watch.h"
+#include "server/services/registry/instance_plan.h"
 #include "storage/ports/types.h"
 
 namespace cairn::server {
@@ -39,7 +40,7 @@ struct RegistryScope {
   std::string name_space;     // empty = all namespaces
   std::string service;        // empty = all services of it
   bool ignores_case = false;  // `service` also means the services that differ in the case of ASCII letters.
-  // Visit() gives the instances as callers see them, and not as they were registered (see CatalogInstance).
+  // Visit() gives the instances as callers see them, and not CatalogInstance::whole().
   bool as_shown = false;
 };
 
@@ -47,7 +48,7 @@ struct RegistryScope {
 inline constexpr char kConsulNodes[] = "consul-nodes";
 
 // The node that an instance is on: what stands before the first "/" of its id, else its address. So Consul's
-// clients know nodes (server/api/consul/consul_instance.h).
+// clients know nodes (server/api/consul/shared/consul_instance.h).
 inline std::string_view NodeNameOf(const cairn::v1::Instance& instance) {
   // A right covers a record's service and not its id, so the id must not name the node.
   if (instance.namespace_() == kConsulNodes) return instance.service();
@@ -99,6 +100,13 @@ class Registry : public InstanceSource {
                              Done<v1::ListInstancesResponse> done) = 0;
   virtual void Subscribers(const Caller& caller, v1::SubscribersRequest request,
                            Done<v1::SubscribersResponse> done) = 0;
+
+  // Waits until this member has all earlier writes, calls `plan`, and proposes its steps as one command. If
+  // another request has changed one of those instances meanwhile, it starts again. Within `plan`, a refusal
+  // of Kernel::Check is final. A plan of over 64 steps takes several commands, and so does each plan below
+  // feature level 15.
+  using Planner = absl::AnyInvocable<absl::Status(InstancePlan* plan)>;
+  virtual void Change(const Caller& caller, Planner plan, Checked done) = 0;
 
   // Checks service write, for an API whose write may turn out to have nothing to do.
   virtual void AuthorizeWrite(const Caller& caller, const std::string& name_space, const std::string& service,

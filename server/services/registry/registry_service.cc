@@ -91,11 +91,15 @@ void RegistryService::OnRead() {
 
 void RegistryService::OnChanged(std::string_view key, const std::string_view* value, Revision revision) {
   InstanceChanged change;
-  const CatalogService* service = catalog_.Apply(key, value, revision, &change);
+  CatalogService* service = catalog_.Apply(key, value, revision, &change);
   if (service == nullptr) return;
-  if (!conflicts_.empty()) conflicts_.OnChanged(change, kernel_.loop().Now());
-  if (on_change_ != nullptr) on_change_(*service, change, revision, feed_.author());
-  changes_[service->name].push_back(std::move(change));
+  const auto tell = [this, revision](const CatalogService& of, InstanceChanged changed) {
+    if (!conflicts_.empty()) conflicts_.OnChanged(changed, kernel_.loop().Now());
+    if (on_change_ != nullptr) on_change_(of, changed, revision, feed_.author());
+    changes_[of.name].push_back(std::move(changed));
+  };
+  tell(*service, std::move(change));
+  catalog_.FollowNode(*service, revision, tell);
 }
 
 void RegistryService::OnAdvanced(Revision revision) {

@@ -1,6 +1,7 @@
 // The registry on one member: the doors' calls become commands, keep-alives, and reads of the catalog.
 //
-//   Register, Deregister, Drain, SetStatus, Edit ─▶ a command each, proposed together  (writes.cc)
+//   Register, Deregister, Drain, SetStatus ─▶ a command each, proposed together        (writes.cc)
+//   Change, Edit ─▶ a barrier, a plan, one command                                     (writes.cc)
 //   Heartbeat ─▶ keep-alives of the instances' leases; a command where a state changes (heartbeats.cc)
 //   Discover, the lists, Visit ─▶ the catalog, as fresh as was asked for               (reads.cc)
 //   Pick ─▶ a picker over the catalog, kept from one call to the next                  (reads.cc, picks.h)
@@ -126,6 +127,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
                      Done<v1::ListInstancesResponse> done) override;
   void Subscribers(const Caller& caller, v1::SubscribersRequest request,
                    Done<v1::SubscribersResponse> done) override;
+  void Change(const Caller& caller, Planner plan, Checked done) override;
   void AuthorizeWrite(const Caller& caller, const std::string& name_space, const std::string& service,
                       Checked done) override;
   void AuthorizeWatch(const Caller& caller, const v1::WatchRequest& request, Checked done) override;
@@ -153,6 +155,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
 
  private:
   class HeartbeatCall;
+  class PlannedChange;
 
   // --- TableFeed::Owner ---
   void OnReading(storage::Revision revision) override;
@@ -197,12 +200,13 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   // Proposes them together; `done` gets their results in the same order.
   void ProposeAll(const Caller& caller, std::vector<internal::RegistryCommand> commands,
                   absl::AnyInvocable<void(Results)> done);
+  // Answers with the instance after the step.
   template <typename Response>
-  void ProposeOne(const Caller& caller, const v1::InstanceId& instance, internal::RegistryCommand command,
-                  Done<Response> done);
+  void ProposeOne(const Caller& caller, InstanceStep step, Done<Response> done);
+  internal::RegistryCommand CommandOf(InstanceStep step) const;
+  absl::Status CheckStep(const Caller& caller, const InstanceStep& step);
   void PrepareRegistrations(const Caller& caller, v1::RegisterRequest request,
                             Done<v1::RegisterResponse> done);
-  void TryEdit(const Caller& caller, v1::EditRequest request, int attempts_left, Done<v1::EditResponse> done);
   struct Registrations;
   void ProposeRegistrations(const Caller& caller, Registrations& prepared, Done<v1::RegisterResponse> done);
 

@@ -1,10 +1,10 @@
 // Registrations and what is done to them: a command each, all commands of a call proposed together.
 #include <algorithm>
+#include <deque>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/instance/conventions.h"
 #include "common/names/checks.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
@@ -30,7 +30,8 @@ absl::Status CheckCount(std::string_view what, int count, int most) {
       absl::StrCat(name, " has ", count, " elements: give 1 to ", most, " in one call"));
 }
 
-void FillKey(const InstanceId& instance, internal::InstanceKey* key) {
+template <typename Named>
+void FillKey(const Named& instance, internal::InstanceKey* key) {
   key->set_namespace_(std::string(NamespaceOrDefault(instance.namespace_())));
   key->set_service(instance.service());
   key->set_id(instance.id());
@@ -43,7 +44,8 @@ bool IsOfTheInstance(ClientError error) {
 }
 
 // With the name of the instance where it is about that.
-absl::Status StatusFor(const InstanceId& instance, ClientError error) {
+template <typename Named>
+absl::Status StatusFor(const Named& instance, ClientError error) {
   const absl::Status status = ServiceStatusOf(error);
   if (!IsOfTheInstance(error)) return status;
   return absl::Status(status.code(),
@@ -316,17 +318,144 @@ void RegistryService::Deregister(const Caller& caller, v1::DeregisterRequest req
              });
 }
 
+RegistryCommand RegistryService::CommandOf(InstanceStep step) const {
+  RegistryCommand command;
+  switch (step.kind) {
+    case InstanceStep::Kind::kRegister:
+      command = RegistrationOf(step.instance, /*if_unchanged=*/true, min_ttl_s_);
+      command.mutable_register_()->set_time_ms(wall_clock_ms_ != nullptr ? wall_clock_ms_() : 0);
+      break;
+    case InstanceStep::Kind::kRemove:
+      FillKey(step.instance, command.mutable_deregister()->mutable_key());
+      break;
+    case InstanceStep::Kind::kDrain:
+    case InstanceStep::Kind::kEndDrain:
+      FillKey(step.instance, command.mutable_drain()->mutable_key());
+      command.mutable_drain()->set_cancel(step.kind == InstanceStep::Kind::kEndDrain);
+      command.mutable_drain()->set_note(step.note);
+      break;
+    case InstanceStep::Kind::kSetState:
+      FillKey(step.instance, command.mutable_set_status()->mutable_key());
+      command.mutable_set_status()->set_state(step.state);
+      command.mutable_set_status()->set_note(step.note);
+      break;
+    case InstanceStep::Kind::kReport:
+      FillKey(step.instance, command.mutable_report()->mutable_key());
+      command.mutable_report()->set_state(step.state);
+      break;
+    case InstanceStep::Kind::kEdit:  // The member builds the new spec, because the store must not encode one.
+      FillKey(step.instance, command.mutable_edit()->mutable_key());
+      command.mutable_edit()->set_mod_revision(step.instance.mod_revision());
+      KeepOwnersFields(step.instance);
+      step.instance.SerializeToString(command.mutable_edit()->mutable_spec());
+      break;
+  }
+  return command;
+}
+
+absl::Status RegistryService::CheckStep(const Caller& caller, const InstanceStep& step) {
+  const Instance& instance = step.instance;
+  absl::Status status = kernel_.Check(caller, NeedOf(internal::SERVICE_WRITE, instance));
+  if (status.ok() && step.kind == InstanceStep::Kind::kEdit) {
+    Instance spec = instance;
+    KeepOwnersFields(spec);
+    return CheckRegistration(spec);
+  }
+  if (!status.ok() || step.kind != InstanceStep::Kind::kRegister) return status;
+  if (kernel_.rights().table().enabled()) {
+    for (const std::string& vip : ForeignVips(instance)) {
+      if (status.ok())
+        status =
+            kernel_.Check(caller, storage::Need::Service(internal::SERVICE_WRITE, kDefaultNamespace, vip));
+    }
+    if (status.ok()) status = CheckNodeAddress(*this, kernel_, caller, instance);
+  }
+  if (status.ok()) status = CheckRegistration(instance);
+  return status.ok() && allow_checks_ != nullptr ? allow_checks_(instance) : status;
+}
+
+// One call of Change(). Each pending barrier or command keeps it alive.
+class RegistryService::PlannedChange : public std::enable_shared_from_this<PlannedChange> {
+ public:
+  PlannedChange(RegistryService& service, const Caller& caller, Planner planner, Checked done)
+      : service_(service), caller_(caller), planner_(std::move(planner)), done_(std::move(done)) {}
+
+  void Attempt() {
+    constexpr int kMostAttempts = 100;  // In each one, some request succeeds.
+    if (++attempts_ > kMostAttempts)
+      return done_(absl::AbortedError("other requests keep changing this instance: try again"));
+    service_.Barrier(caller_, {},
+                     [self = shared_from_this()](const absl::StatusOr<v1::RegistryHeader>& header) {
+                       header.ok() ? self->Plan() : self->done_(header.status());
+                     });
+  }
+
+ private:
+  void Plan() {
+    service_.heartbeats_.StartAll();  // A write must not overtake them.
+    InstancePlan plan;
+    absl::Status status = planner_(&plan);
+    for (const InstanceStep& step : plan.steps) {
+      if (status.ok()) status = service_.CheckStep(caller_, step);
+    }
+    if (!status.ok()) return done_(status);
+    left_.clear();
+    for (InstanceStep& step : plan.steps) left_.push_back(service_.CommandOf(std::move(step)));
+    ProposeNext();
+  }
+
+  // Members apply a command without a pause, so it must stay small.
+  RegistryCommand TakeCommand() {
+    constexpr size_t kMostStepBytes = 256 << 10;
+    const int most_steps = service_.kernel_.store().level() < storage::Level::kSafeChoices ? 1 : 64;
+    RegistryCommand command;
+    auto& steps = *command.mutable_steps()->mutable_steps();
+    for (size_t bytes = 0; !left_.empty() && steps.size() < most_steps; left_.pop_front()) {
+      bytes += left_.front().register_().spec().size();
+      if (bytes > kMostStepBytes && !steps.empty()) break;
+      service_.counted_.registrations += left_.front().has_register_() ? 1 : 0;
+      service_.counted_.deregistrations += left_.front().has_deregister() ? 1 : 0;
+      steps.Add(std::move(left_.front()));
+    }
+    return steps.size() == 1 ? std::move(steps[0]) : std::move(command);
+  }
+
+  void ProposeNext() {
+    if (left_.empty()) return done_(absl::OkStatus());
+    service_.pacer_.Propose(caller_, TakeCommand(), [self = shared_from_this()](Result&& result) {
+      if (!*self->alive_) return self->done_(TableFeed::Stopping());
+      if (result.error == ClientError::kOk) return self->ProposeNext();
+      const bool is_outdated =
+          result.error == ClientError::kInstanceNotFound || result.error == ClientError::kInstanceReplaced;
+      is_outdated ? self->Attempt() : self->done_(ServiceStatusOf(result.error));
+    });
+  }
+
+  RegistryService& service_;
+  const std::shared_ptr<bool> alive_ = service_.alive_;
+  const Caller caller_;
+  Planner planner_;
+  Checked done_;
+  std::deque<RegistryCommand> left_;
+  int attempts_ = 0;
+};
+
+void RegistryService::Change(const Caller& caller, Planner plan, Checked done) {
+  std::make_shared<PlannedChange>(*this, caller, std::move(plan), std::move(done))->Attempt();
+}
+
 template <typename Response>
-void RegistryService::ProposeOne(const Caller& caller, const InstanceId& instance, RegistryCommand command,
-                                 Done<Response> done) {
+void RegistryService::ProposeOne(const Caller& caller, InstanceStep step, Done<Response> done) {
+  RegistryCommand command = CommandOf(step);
   pacer_.Propose(caller, std::move(command),
-                 [instance, answerer = answerer_, done = std::move(done)](Result&& result) mutable {
-                   if (result.error != ClientError::kOk) return done(StatusFor(instance, result.error));
+                 [this, alive = alive_, named = std::move(step.instance),
+                  done = std::move(done)](Result&& result) mutable {
+                   if (result.error != ClientError::kOk) return done(StatusFor(named, result.error));
+                   if (!*alive) return done(TableFeed::Stopping());
                    Response response;
-                   *response.mutable_header() = answerer.Header(result.revision);
+                   *response.mutable_header() = answerer_.Header(result.revision);
                    response.mutable_instance()->ParseFromString(ParseResult(result).instance());
-                   meaning::ImpliedFields(response.instance()).WriteTo(response.mutable_instance());
-                   RedactSecrets(response.mutable_instance());
+                   ShowToCallers(catalog_.TroubleOfHost(response.instance()), response.mutable_instance());
                    done(std::move(response));
                  });
 }
@@ -340,11 +469,10 @@ void RegistryService::Drain(const Caller& caller, v1::DrainRequest request, Done
   if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, request.instance()), &RegistryService::Drain,
                  request, done))
     return;
-  RegistryCommand command;
-  FillKey(request.instance(), command.mutable_drain()->mutable_key());
-  command.mutable_drain()->set_cancel(request.cancel());
-  command.mutable_drain()->set_note(request.note());
-  ProposeOne(caller, request.instance(), std::move(command), std::move(done));
+  InstancePlan plan;
+  plan.Add(request.cancel() ? InstanceStep::Kind::kEndDrain : InstanceStep::Kind::kDrain, request.instance(),
+           {}, request.note());
+  ProposeOne(caller, std::move(plan.steps[0]), std::move(done));
 }
 
 void RegistryService::SetStatus(const Caller& caller, v1::SetStatusRequest request,
@@ -358,16 +486,12 @@ void RegistryService::SetStatus(const Caller& caller, v1::SetStatusRequest reque
   if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, request.instance()), &RegistryService::SetStatus,
                  request, done))
     return;
-  RegistryCommand command;
-  FillKey(request.instance(), command.mutable_set_status()->mutable_key());
-  command.mutable_set_status()->set_state(request.state());
-  command.mutable_set_status()->set_note(request.note());
-  ProposeOne(caller, request.instance(), std::move(command), std::move(done));
+  InstancePlan plan;
+  plan.Add(InstanceStep::Kind::kSetState, request.instance(), request.state(), request.note());
+  ProposeOne(caller, std::move(plan.steps[0]), std::move(done));
 }
 
 void RegistryService::Edit(const Caller& caller, v1::EditRequest request, Done<v1::EditResponse> done) {
-  constexpr int kAttempts = 5;
-  heartbeats_.StartAll();  // A write must not overtake them.
   absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckInstance(request.instance());
   if (status.ok()) status = CheckInstanceEdit(request);
@@ -375,48 +499,29 @@ void RegistryService::Edit(const Caller& caller, v1::EditRequest request, Done<v
   if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, request.instance()), &RegistryService::Edit, request,
                  done))
     return;
-  TryEdit(caller, std::move(request), kAttempts, std::move(done));
-}
-
-// The member builds the new spec, because the store must not encode one. The command fails if the record has
-// changed meanwhile, and the member then starts again.
-void RegistryService::TryEdit(const Caller& caller, v1::EditRequest request, int attempts_left,
-                              Done<v1::EditResponse> done) {
-  if (attempts_left == 0)
-    return done(absl::AbortedError("other requests keep changing this instance: try again"));
-  Barrier(caller, {},
-          [this, caller, request = std::move(request), attempts_left,
-           done = std::move(done)](absl::StatusOr<v1::RegistryHeader> header) mutable {
-            if (!header.ok()) return done(header.status());
-            const InstanceId id = request.instance();
-            const CatalogInstancePtr stored =
-                FindInstance(NamespaceOrDefault(id.namespace_()), id.service(), id.id());
-            if (stored == nullptr) return done(StatusFor(id, ClientError::kInstanceNotFound));
-            if (id.generation() != 0 && id.generation() != stored->shown.generation())
-              return done(StatusFor(id, ClientError::kInstanceReplaced));
-            Instance edited = stored->whole();
-            if (!ApplyInstanceEdit(request, &edited)) {
-              v1::EditResponse response;
-              *response.mutable_header() = *std::move(header);
-              *response.mutable_instance() = stored->shown;
-              return done(std::move(response));
-            }
-            KeepOwnersFields(edited);
-            if (absl::Status status = CheckRegistration(edited); !status.ok()) return done(status);
-            RegistryCommand command;
-            FillKey(id, command.mutable_edit()->mutable_key());
-            command.mutable_edit()->set_mod_revision(stored->shown.mod_revision());
-            edited.SerializeToString(command.mutable_edit()->mutable_spec());
-            ProposeOne<v1::EditResponse>(
-                caller, id, std::move(command),
-                [this, alive = alive_, caller, request = std::move(request), attempts_left,
-                 done = std::move(done)](absl::StatusOr<v1::EditResponse> response) mutable {
-                  if (!*alive ||
-                      response.status() != StatusFor(request.instance(), ClientError::kInstanceReplaced))
-                    return done(std::move(response));
-                  TryEdit(caller, std::move(request), attempts_left - 1, std::move(done));
-                });
-          });
+  const InstanceId id = request.instance();
+  const auto find = [this, id] {
+    return FindInstance(NamespaceOrDefault(id.namespace_()), id.service(), id.id());
+  };
+  const auto plan_edit = [find, id, request = std::move(request)](InstancePlan* plan) {
+    const CatalogInstancePtr stored = find();
+    if (stored == nullptr) return StatusFor(id, ClientError::kInstanceNotFound);
+    if (id.generation() != 0 && id.generation() != stored->shown.generation())
+      return StatusFor(id, ClientError::kInstanceReplaced);
+    Instance edited = stored->whole();
+    if (ApplyInstanceEdit(request, &edited))
+      plan->steps.push_back({InstanceStep::Kind::kEdit, std::move(edited)});
+    return absl::OkStatus();
+  };
+  Change(caller, plan_edit, [this, find, id, done = std::move(done)](const absl::Status& changed) mutable {
+    if (!changed.ok()) return done(changed);
+    const CatalogInstancePtr stored = find();
+    if (stored == nullptr) return done(StatusFor(id, ClientError::kInstanceNotFound));
+    v1::EditResponse response;
+    *response.mutable_header() = answerer_.Header(catalog_.revision());
+    *response.mutable_instance() = stored->shown;
+    done(std::move(response));
+  });
 }
 
 }  // namespace cairn::server

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -34,6 +35,10 @@ constexpr uint32_t kMostPutOffS = 86'400;
 constexpr uint32_t LongestPutOffS(Level level) { return old_rules::PutsOffRemovalsLong(level) ? 600 : 60; }
 
 bool IsName(std::string_view name) { return !name.empty() && name.find('\0') == std::string_view::npos; }
+// The APIs say what is wrong with a name. Here it is only kept from being mistaken for another.
+bool HasNames(const InstanceKey& key) {
+  return IsName(key.namespace_()) && IsName(key.service()) && IsName(key.id());
+}
 
 // What an instance may say of itself, or be set to by hand.
 bool IsOwnState(InstanceState state) {
@@ -229,6 +234,24 @@ void EndCriticalTime(const std::string& critical_key, TableTxn* txn) {
   txn->Put(Space::kSystem, critical_key, critical.SerializeAsString(), txn->GrantLease(more));
 }
 
+ClientError ApplySteps(const cairn::internal::RegistrySteps& command, std::string_view user, TableTxn* txn) {
+  std::set<std::string> checked;
+  for (const RegistryCommand& step : command.steps()) {
+    const InstanceKey* key = InstanceNamedBy(step);
+    if (key == nullptr || !HasNames(*key)) return ClientError::kInstanceInvalid;
+    if (!checked.insert(RecordKey(*key)).second) continue;
+    const InstanceChange stored(RecordKey(*key), txn);
+    const ClientError error =
+        step.has_register_() ? stored.CheckUnchanged(key->generation()) : stored.Check(key->generation());
+    if (error != ClientError::kOk) return error;
+  }
+  for (const RegistryCommand& step : command.steps()) {
+    txn->EndRevision();  // Each registration needs a generation of its own.
+    ApplyRegistryCommand(step, txn, nullptr, user);
+  }
+  return ClientError::kOk;
+}
+
 }  // namespace
 
 const InstanceKey* InstanceNamedBy(const RegistryCommand& command) {
@@ -252,6 +275,7 @@ const InstanceKey* InstanceNamedBy(const RegistryCommand& command) {
     case RegistryCommand::kAddressTaken:
       return &command.address_taken();
     case RegistryCommand::kHealthPlan:
+    case RegistryCommand::kSteps:
     case RegistryCommand::CHANGE_NOT_SET:
       break;
   }
@@ -261,12 +285,10 @@ const InstanceKey* InstanceNamedBy(const RegistryCommand& command) {
 ClientError ApplyRegistryCommand(const RegistryCommand& command, TableTxn* txn, RegistryResult* result,
                                  std::string_view user) {
   if (command.has_health_plan()) return ApplyHealthPlan(command.health_plan(), txn);
+  if (command.has_steps()) return ApplySteps(command.steps(), user, txn);
   const InstanceKey* key = InstanceNamedBy(command);
   CAIRN_CHECK(key != nullptr) << "a command of the registry is of an unknown kind";
-  // The doors say what is wrong with a name. Here it is only kept from being mistaken for another.
-  if (!IsName(key->namespace_()) || !IsName(key->service()) || !IsName(key->id())) {
-    return ClientError::kInstanceInvalid;
-  }
+  if (!HasNames(*key)) return ClientError::kInstanceInvalid;
   switch (command.change_case()) {
     case RegistryCommand::kRegister:
       return Register(command.register_(), user, txn, result);
@@ -289,6 +311,7 @@ ClientError ApplyRegistryCommand(const RegistryCommand& command, TableTxn* txn, 
     case RegistryCommand::kAddressTaken:
       return EndLastResort(*key, txn);
     case RegistryCommand::kHealthPlan:
+    case RegistryCommand::kSteps:
     case RegistryCommand::CHANGE_NOT_SET:
       break;
   }
@@ -345,35 +368,21 @@ void ExpireInstances(std::span<const std::string> keys, TableTxn* txn) {
 }
 
 void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit) {
-  const auto writes = [visit](const internal::InstanceKey& key) {
-    visit(Need::Service(internal::SERVICE_WRITE, key.namespace_(), key.service()));
-  };
-  switch (command.change_case()) {
-    case internal::RegistryCommand::kRegister:
-      return writes(command.register_().key());
-    case internal::RegistryCommand::kDeregister:
-      return writes(command.deregister().key());
-    case internal::RegistryCommand::kDrain:
-      return writes(command.drain().key());
-    case internal::RegistryCommand::kSetStatus:
-      return writes(command.set_status().key());
-    case internal::RegistryCommand::kEdit:
-      return writes(command.edit().key());
-    case internal::RegistryCommand::kReport:
-      return writes(command.report().key());
-    case internal::RegistryCommand::kCheckResult:
-    case internal::RegistryCommand::kExpectFailures:
-    case internal::RegistryCommand::kAddressTaken:
-    case internal::RegistryCommand::kHealthPlan:
-    case internal::RegistryCommand::CHANGE_NOT_SET:
-      return visit({Need::Kind::kEverything});
-  }
+  for (const RegistryCommand& step : command.steps().steps()) NeedsOf(step, visit);
+  if (command.has_steps()) return;
+  const InstanceKey* key = InstanceNamedBy(command);
+  if (key == nullptr || command.has_check_result() || command.has_expect_failures() ||
+      command.has_address_taken())
+    return visit({Need::Kind::kEverything});
+  visit(Need::Service(internal::SERVICE_WRITE, key->namespace_(), key->service()));
 }
 
 // Only registrations and edits take space. A member with a full disk must still drain and remove instances.
 uint64_t SpaceCost(const internal::RegistryCommand& command) {
   if (command.has_edit()) return kPutOverhead + command.edit().spec().size();
-  if (!command.has_register_()) return 0;
+  uint64_t of_steps = 0;
+  for (const RegistryCommand& step : command.steps().steps()) of_steps += SpaceCost(step);
+  if (!command.has_register_()) return of_steps;
   const internal::InstanceRegistration& registration = command.register_();
   const internal::InstanceKey& key = registration.key();
   return kPutOverhead + kLeaseOverhead + key.namespace_().size() + key.service().size() + key.id().size() +

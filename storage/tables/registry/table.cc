@@ -1,4 +1,5 @@
 // Connects the registry's tables to the store.
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,6 +13,27 @@
 namespace cairn::storage {
 namespace {
 
+Holdings AddedBy(const internal::RegistryCommand& command, FindRecord find) {
+  Holdings added;
+  for (const internal::RegistryCommand& step : command.steps().steps()) added = added + AddedBy(step, find);
+  if (!command.has_register_() && !command.has_edit()) return added;
+  const internal::InstanceKey& key = *InstanceNamedBy(command);
+  Holdings before;
+  if (const auto stored = find(InstanceKeyOf({key.namespace_(), key.service(), key.id()}))) {
+    const internal::InstanceRecord record = ParseInstanceRecord(*stored);
+    before = HoldingsOfInstance(record.spec().size(), record.checks_size());
+  }
+  if (command.has_register_())
+    return HoldingsOfInstance(command.register_().spec().size(), command.register_().checks_size()) - before;
+  if (before.instances == 0) return {};
+  return HoldingsOfInstance(command.edit().spec().size(), static_cast<int>(before.checks)) - before;
+}
+
+bool OnlyRemoves(const internal::RegistryCommand& command) {
+  return command.has_steps() ? std::ranges::all_of(command.steps().steps(), OnlyRemoves)
+                             : command.has_deregister();
+}
+
 class ParsedRegistryCommand final
     : public TableCommandOf<internal::RegistryCommand, &internal::Command::registry> {
  public:
@@ -22,21 +44,8 @@ class ParsedRegistryCommand final
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
-  Holdings AddedHoldings(FindRecord find) const override {
-    if (Cost() == 0) return {};
-    const internal::InstanceKey& key = *InstanceNamedBy(message());
-    Holdings before;
-    if (const auto stored = find(InstanceKeyOf({key.namespace_(), key.service(), key.id()}))) {
-      const internal::InstanceRecord record = ParseInstanceRecord(*stored);
-      before = HoldingsOfInstance(record.spec().size(), record.checks_size());
-    }
-    if (message().has_register_())
-      return HoldingsOfInstance(message().register_().spec().size(), message().register_().checks_size()) -
-             before;
-    if (before.instances == 0) return {};
-    return HoldingsOfInstance(message().edit().spec().size(), static_cast<int>(before.checks)) - before;
-  }
-  bool Rewrites() const override { return !message().has_deregister(); }
+  Holdings AddedHoldings(FindRecord find) const override { return AddedBy(message(), find); }
+  bool Rewrites() const override { return !OnlyRemoves(message()); }
   // All of these commands have taken their turns in the registry's CommandPacer.
   bool IsUrgent() const override { return true; }
 };

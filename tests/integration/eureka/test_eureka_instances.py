@@ -330,12 +330,13 @@ def test_an_instance_of_another_api_has_a_health_url(cluster, eureka, fields, ur
 
 
 @pytest.mark.parametrize("fields", [{"ttl_s": 600}, {"checks": [{"id": "disk", "ttl": {"ttl_s": 600}}]}])
-def test_metadata_of_an_instance_that_another_api_monitors_cannot_be_changed(cluster, eureka, fields):
+def test_metadata_of_an_instance_that_another_api_monitors_changes_nothing_else(cluster, eureka, fields):
     register_natively(cluster, "owned", "a", **fields)
     before = stored(cluster, "owned")
-    answer = eureka.ask("PUT", "apps/OWNED/a/metadata?k=v")
-    assert answer.status == 409 and b"another API" in answer.body
-    assert stored(cluster, "owned") == before
+    assert eureka.status("PUT", "apps/OWNED/a/metadata?k=v") == 200
+    after = stored(cluster, "owned")
+    assert (after.metadata, after.generation, after.state) == ({"k": "v"}, before.generation, before.state)
+    assert (after.ttl_s, after.checks, after.check_status) == (before.ttl_s, before.checks, before.check_status)
 
 
 def test_a_heartbeat_gets_through_when_idle_clients_fill_the_port(eureka):

@@ -1,4 +1,4 @@
-#include "server/api/consul/callers.h"
+#include "server/api/consul/shared/callers.h"
 
 #include <string>
 #include <vector>

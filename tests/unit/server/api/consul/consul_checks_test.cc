@@ -1,5 +1,5 @@
 // Checks of Consul's services and nodes: registered, reported, shown.
-#include "server/api/consul/consul_checks.h"
+#include "server/api/consul/shared/consul_checks.h"
 
 #include <string>
 #include <tuple>
@@ -494,14 +494,14 @@ TEST_F(ConsulTest, MaintenanceStandsAboveTheCheck) {
   Put("/v1/agent/service/maintenance/x?enable=false");
   EXPECT_EQ(Get("/v1/health/checks/web").size(), 0u);
   Put("/v1/agent/maintenance?enable=true");
-  EXPECT_EQ(Get("/v1/health/state/critical").size(), 3u) << "the services and their node";
+  EXPECT_EQ(Get("/v1/health/state/critical").size(), 1u) << "only the node has a check, as in Consul";
   EXPECT_EQ(Call("PUT", "/v1/agent/service/maintenance/x").status, 400);
   EXPECT_EQ(Call("PUT", "/v1/agent/service/maintenance/z?enable=true").status, 404);
 }
 
 TEST_F(ConsulTest, TheEndOfANodesMaintenancePutsBackOnlyWhatThatTookOut) {
   const auto is_out = [this](const std::string& service) {
-    return registry_.Find(service, "10.1.1.1/" + service)->state() == cairn::v1::INSTANCE_STATE_CRITICAL;
+    return Get("/v1/health/service/" + service + "?passing").empty();
   };
   for (const char* service : {"broken", "web"})
     Put("/v1/agent/service/register", R"({"Name":")" + std::string(service) + "\"}");
@@ -520,11 +520,11 @@ TEST_F(ConsulTest, TheEndOfANodesMaintenancePutsBackOnlyWhatThatTookOut) {
 }
 
 TEST_F(ConsulTest, ANodesMaintenanceOutlivesItsServices) {
-  const auto state = [this] { return registry_.Find("web", "10.1.1.1/web")->state(); };
+  const auto passing = [this] { return Get("/v1/health/service/web?passing").size(); };
   Put("/v1/agent/maintenance?enable=true&reason=reboot");
   for (int i = 0; i < 2; ++i) {
     Put("/v1/agent/service/register", R"({"Name":"web"})");
-    EXPECT_EQ(state(), cairn::v1::INSTANCE_STATE_CRITICAL);
+    EXPECT_EQ(passing(), 0u);
     Put("/v1/agent/service/deregister/web");
   }
   const Json check = Get("/v1/health/node/10.1.1.1")[0];
@@ -533,7 +533,7 @@ TEST_F(ConsulTest, ANodesMaintenanceOutlivesItsServices) {
   EXPECT_EQ(check["Output"], "Maintenance mode is enabled for this node: reboot");
   Put("/v1/agent/service/register", R"({"Name":"web"})");
   Put("/v1/agent/maintenance?enable=false");
-  EXPECT_EQ(state(), cairn::v1::INSTANCE_STATE_PASSING);
+  EXPECT_EQ(passing(), 1u);
   EXPECT_EQ(registry_.instances().size(), 1u) << "of the node nothing is kept";
 }
 

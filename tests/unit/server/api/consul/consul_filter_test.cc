@@ -1,5 +1,5 @@
 // The language of ?filter=.
-#include "server/api/consul/consul_filter.h"
+#include "server/api/consul/catalog/consul_filter.h"
 
 #include <string>
 

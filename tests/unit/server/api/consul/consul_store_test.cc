@@ -1,5 +1,5 @@
 // Consul's keys, transactions and sessions at the door: over the real store, beside etcd's API.
-#include "server/api/consul/consul_store.h"
+#include "server/api/consul/keys/consul_store.h"
 
 #include <memory>
 #include <string>

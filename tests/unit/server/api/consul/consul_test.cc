@@ -180,7 +180,7 @@ TEST_F(ConsulTest, AnIdThatCannotBeReadDoesNotStandForTheWholeNode) {
   EXPECT_EQ(registry_.instances().size(), 1u);
 }
 
-TEST_F(ConsulTest, ANodeOfManyServicesIsRemovedInParts) {
+TEST_F(ConsulTest, ANodeOfManyServicesIsRemoved) {
   for (int i = 0; i < 2'500; ++i) {
     cairn::v1::RegisterRequest request;
     cairn::v1::Instance* instance = request.add_instances();
@@ -191,7 +191,6 @@ TEST_F(ConsulTest, ANodeOfManyServicesIsRemovedInParts) {
   }
   Put("/v1/agent/service/register", R"({"Name":"web"})");
   EXPECT_EQ(Call("PUT", "/v1/catalog/deregister", R"({"Node":"n1"})").body, "true");
-  EXPECT_EQ(registry_.removals, 3u);
   EXPECT_EQ(registry_.instances().size(), 1u) << "that of another node";
 }
 

@@ -7,7 +7,7 @@
 
 #include "common/names/names.h"
 #include "gmock/gmock.h"
-#include "server/api/consul/known_fields.h"
+#include "server/api/consul/shared/known_fields.h"
 #include "tests/unit/server/api/consul/consul_fixture.h"
 
 namespace cairn::server {

@@ -99,6 +99,9 @@ class FixedRegistry final : public Registry {
                    Done<cairn::v1::SubscribersResponse> done) override {
     No(&done);
   }
+  void Change(const Caller&, Planner, Checked done) override {
+    done(absl::UnimplementedError("not in this test"));
+  }
   void AuthorizeWrite(const Caller&, const std::string&, const std::string&, Checked done) override {
     done(absl::OkStatus());
   }

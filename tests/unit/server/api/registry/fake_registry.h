@@ -41,8 +41,7 @@ class FakeRegistry final : public Registry {
   }
   // What somebody else does just before the next registration.
   std::function<void()> meanwhile;
-  size_t removals = 0;        // calls
-  mutable size_t visits = 0;  // likewise
+  mutable size_t visits = 0;  // calls
   uint64_t rebuilt = 0;
   mutable size_t sweeps = 0;  // visits of all services of a namespace
 
@@ -144,7 +143,6 @@ class FakeRegistry final : public Registry {
   void Deregister(const Caller&, cairn::v1::DeregisterRequest request,
                   Done<cairn::v1::DeregisterResponse> done) override {
     if (!writes.ok()) return done(writes);
-    ++removals;
     if (request.instances_size() > registry_limits::kRemovals) {
       return done(absl::InvalidArgumentError("too many instances"));
     }
@@ -268,6 +266,52 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
+  void Change(const Caller& caller, Planner planner, Checked done) override {
+    InstancePlan plan;
+    absl::Status status = linearizable_reads.ok() ? planner(&plan) : linearizable_reads;
+    if (const auto others = std::exchange(meanwhile, nullptr)) {
+      others();
+      return Change(caller, std::move(planner), std::move(done));
+    }
+    for (const InstanceStep& step : plan.steps) {
+      if (status.ok()) status = TakeStep(caller, step);
+    }
+    done(status);
+  }
+  absl::Status TakeStep(const Caller& caller, const InstanceStep& step) {
+    absl::Status status;
+    const auto keep = [&status](const auto& response) { status = response.status(); };
+    cairn::v1::InstanceId id;
+    id.set_namespace_(step.instance.namespace_());
+    id.set_service(step.instance.service());
+    id.set_id(step.instance.id());
+    if (step.kind == InstanceStep::Kind::kRegister) {
+      cairn::v1::RegisterRequest request;
+      request.set_if_unchanged(true);
+      *request.add_instances() = step.instance;
+      Register(caller, request, [&status](const auto& response) {
+        status = !response.ok() ? response.status()
+                                : absl::Status(static_cast<absl::StatusCode>(response->results(0).code()),
+                                               response->results(0).error());
+      });
+    } else if (step.kind == InstanceStep::Kind::kRemove) {
+      cairn::v1::DeregisterRequest request;
+      *request.add_instances() = id;
+      Deregister(caller, request, keep);
+    } else if (step.kind == InstanceStep::Kind::kSetState) {
+      cairn::v1::SetStatusRequest request;
+      *request.mutable_instance() = id;
+      request.set_state(step.state);
+      request.set_note(step.note);
+      SetStatus(caller, request, keep);
+    } else {
+      cairn::v1::DrainRequest request;
+      *request.mutable_instance() = id;
+      request.set_cancel(step.kind == InstanceStep::Kind::kEndDrain);
+      Drain(caller, request, keep);
+    }
+    return status;
+  }
   void AuthorizeWrite(const Caller&, const std::string&, const std::string&, Checked done) override {
     done(absl::OkStatus());
   }

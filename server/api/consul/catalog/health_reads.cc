@@ -1,0 +1,208 @@
+// GET /v1/health/… and /v1/agent/health/…
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "server/api/consul/catalog/filter_samples.h"
+#include "server/api/consul/catalog/node_checks.h"
+#include "server/api/consul/catalog/read_routes.h"
+#include "server/api/consul/catalog/shown_checks.h"
+#include "server/api/consul/catalog/standbys.h"
+#include "server/api/consul/shared/consul_query.h"
+#include "server/api/consul/shared/host_binding.h"
+#include "server/api/consul/shared/node_record.h"
+
+namespace cairn::server {
+namespace {
+
+using cairn::v1::Instance;
+
+struct AgentVerdict {
+  std::string_view status;
+  int http_status;
+};
+// From best to worst. Load balancers act on the HTTP status.
+constexpr std::array<AgentVerdict, 4> kAgentVerdicts = {
+    {{"passing", 200}, {"warning", 429}, {"critical", 503}, {"maintenance", 503}}};
+
+// Returns an index into kAgentVerdicts.
+size_t WorstVerdictOf(const std::vector<ConsulJson>& checks) {
+  size_t worst = 0;
+  for (const ConsulJson& check : checks) {
+    const bool is_maintenance = check["Type"] == "maintenance" && check["Status"] == "critical";
+    const std::string status = is_maintenance ? "maintenance" : check["Status"].get<std::string>();
+    for (size_t i = worst; i < kAgentVerdicts.size(); ++i) {
+      if (kAgentVerdicts[i].status == status) worst = i;
+    }
+  }
+  return worst;
+}
+
+std::vector<ConsulJson> ChecksWithNode(const Instance& service, NodeChecks& nodes) {
+  std::vector<ConsulJson> checks = RoutingChecks(service);
+  const std::vector<ConsulJson>& of_node = nodes.Of(NodeOf(service)).checks;
+  checks.insert(checks.end(), of_node.begin(), of_node.end());
+  return checks;
+}
+
+// The checks of the instance's node itself.
+std::vector<ConsulJson> NodeOwnChecks(const InstanceSource& registry, const Instance& instance) {
+  std::vector<ConsulJson> checks = NodeChecks(registry).Of(NodeOf(instance)).checks;
+  AddSerfHealth(instance, &checks);
+  return checks;
+}
+
+void AddChecksIfTaken(std::vector<ConsulJson> checks, const ConsulFilter& filter, ConsulJson* list) {
+  for (ConsulJson& check : checks) filter.AddIfTaken(std::move(check), list);
+}
+
+HttpResponse ServiceHealth(const ConsulView& view) {
+  const HttpRequest& request = view.request;
+  const std::string* passing = request.Query("passing");
+  bool only_passing = passing != nullptr;
+  if (only_passing && !passing->empty() && !absl::SimpleAtob(*passing, &only_passing)) {
+    return HttpResponse::Text(400, "Invalid value for ?passing: use true or false\n");
+  }
+  NodeChecks nodes(view.registry);
+  std::vector<HealthEntry> entries;
+  VisitSelected(NamedServices(view), view, [&](const Instance& instance) {
+    if (only_passing && instance.state() != v1::INSTANCE_STATE_PASSING) return;
+    if (!HasConsulTags(instance, request)) return;
+    const bool node_passes = nodes.Of(NodeOf(instance)).passes;
+    if (only_passing && !node_passes) return;
+    std::vector<ConsulJson> checks = ChecksWithNode(instance, nodes);
+    AddSerfHealth(instance, &checks, /*passes=*/!HasSilentHost(instance));
+    ConsulJson json = {{"Node", NodeJson(view.registry, view.datacenter, instance)},
+                       {"Service", AgentServiceJson(instance, view.datacenter)},
+                       {"Checks", std::move(checks)}};
+    if (view.filter.IsAll() || view.filter.Takes(json))
+      entries.push_back({&instance, node_passes, std::move(json)});
+  });
+  MarkConsulStandbys(entries);
+  ConsulJson list = ConsulJson::array();
+  for (HealthEntry& entry : entries) {
+    // The filter may reject the check that a standby has just got.
+    if (!entry.is_standby || (!only_passing && view.filter.Takes(entry.json)))
+      list.push_back(std::move(entry.json));
+  }
+  return ConsulAnswer(list);
+}
+
+ConsulJson ChecksOfService(const ConsulView& view) {
+  ConsulJson json = ConsulJson::array();
+  VisitSelected(NamedServices(view), view,
+                [&](const Instance& service) { AddChecksIfTaken(ShownChecks(service), view.filter, &json); });
+  return json;
+}
+
+ConsulJson ChecksOfNode(const ConsulView& view) {
+  ConsulJson json = ConsulJson::array();
+  const std::optional<Instance> node = NodeInPath(view);
+  if (!node) return json;
+  std::vector<ConsulJson> checks = NodeChecks(view.registry).Of(NodeOf(*node)).checks;
+  for (const Instance& service : VisibleServicesOf(view, NodeOf(*node))) {
+    for (ConsulJson& check : ShownChecks(service)) checks.push_back(std::move(check));
+  }
+  AddSerfHealth(*node, &checks);
+  AddChecksIfTaken(std::move(checks), view.filter, &json);
+  return json;
+}
+
+ConsulJson ChecksInState(std::string_view state, const ConsulView& view) {
+  ConsulJson json = ConsulJson::array();
+  const auto add = [&](std::vector<ConsulJson> checks) {
+    std::erase_if(checks,
+                  [state](const ConsulJson& check) { return state != "any" && check["Status"] != state; });
+    AddChecksIfTaken(std::move(checks), view.filter, &json);
+  };
+  if (state == "any" || state == "passing") {
+    VisitNodes(view, [&](const Instance& node) { add(NodeOwnChecks(view.registry, node)); });
+  } else {
+    VisitSelected({kConsulNodes, ""}, view, [&](const Instance& record) { add(ShownChecks(record)); });
+  }
+  VisitSelected({"default", ""}, view, [&](const Instance& service) { add(ShownChecks(service)); });
+  return json;
+}
+
+HttpResponse AgentHealth(const ConsulView& view, bool by_id) {
+  const HttpRequest& request = view.request;
+  if (request.below.empty()) return HttpResponse::Text(400, "Missing service ID\n");
+  NodeChecks nodes(view.registry);
+  ConsulJson entries = ConsulJson::array();
+  size_t worst = 0;
+  ConsulInstances services = VisibleServicesOf(view, view.caller().node);
+  if (by_id) services = OnePerId(view, std::move(services));
+  for (const Instance& service : services) {
+    if ((by_id ? ServiceIdOf(service) : service.service()) != request.below) continue;
+    std::vector<ConsulJson> checks = ChecksWithNode(service, nodes);
+    const size_t verdict = WorstVerdictOf(checks);
+    worst = std::max(worst, verdict);
+    entries.push_back({{"AggregatedStatus", kAgentVerdicts[verdict].status},
+                       {"Service", AgentServiceJson(service, view.datacenter)},
+                       {"Checks", std::move(checks)}});
+  }
+  const bool found = !entries.empty();
+  HttpResponse response;
+  if (request.QueryHas("format", "text")) {
+    response.body =
+        found ? std::string(kAgentVerdicts[worst].status) : "Service " + request.below + " not found";
+  } else if (by_id && !found) {
+    response = ConsulAnswer({{"AggregatedStatus", "critical"}, {"Service", nullptr}, {"Checks", nullptr}});
+  } else {
+    response = ConsulAnswer(by_id ? entries.front() : entries);
+  }
+  response.status = found ? kAgentVerdicts[worst].http_status : 404;
+  return response;
+}
+
+}  // namespace
+
+void AddHealthReads(HttpRouter& router, ConsulReader& reader) {
+  using NodesRead = ConsulReader::NodesRead;
+  router.Add(
+      "GET", "/v1/health/service/*", Rule::kServiceRead,
+      reader.ReadHandler({.one_service = true, .nodes = NodesRead::kOfService, .sample = HealthSample()},
+                         ServiceHealth));
+  // There is no service mesh, so no instance can be reached through one.
+  for (const char* path : {"/v1/health/connect/*", "/v1/health/ingress/*"}) {
+    reader.AddRead(router, path, Rule::kServiceRead, {.one_service = true, .sample = HealthSample()},
+                   [](const ConsulView&) { return ConsulJson::array(); });
+  }
+  reader.AddRead(router, "/v1/health/checks/*", Rule::kServiceRead,
+                 {.one_service = true, .sample = CheckSample()}, ChecksOfService);
+  reader.AddRead(router, "/v1/health/node/*", Rule::kServiceList,
+                 {.of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
+                 ChecksOfNode);
+  // These two states include serfHealth of the caller's node.
+  for (const std::string_view state : {"any", "passing"}) {
+    reader.AddRead(router, "/v1/health/state/" + std::string(state), Rule::kServiceList,
+                   {.lists_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
+                   [state](const ConsulView& view) { return ChecksInState(state, view); });
+  }
+  reader.AddRead(router, "/v1/health/state/*", Rule::kServiceList,
+                 {.nodes = NodesRead::kAll, .sample = CheckSample()},
+                 [](const ConsulView& view) { return ChecksInState(view.request.below, view); });
+
+  for (const bool by_id : {true, false}) {
+    const HttpHandler read = reader.ReadHandler(
+        {.one_service = !by_id, .of_caller = true, .nodes = NodesRead::kAll, .sample = ConsulJson::object()},
+        [by_id](const ConsulView& view) { return AgentHealth(view, by_id); });
+    router.Add("GET", by_id ? "/v1/agent/health/service/id/*" : "/v1/agent/health/service/name/*",
+               Rule::kServiceRead, [read](HttpRequest request, HttpReply reply) {
+                 // Answers are cached by their query, so the header becomes a parameter.
+                 const std::string* accept = request.Header("accept");
+                 if (accept != nullptr && accept->starts_with("text/plain")) {
+                   request.query.emplace_back("format", "text");
+                 }
+                 read(request, std::move(reply));
+               });
+  }
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,41 @@
+// Some instances of the registry as they were at one revision, so that a worker can write an answer from
+// them.
+//
+// Thread safety: one thread at a time. The snapshot shares its instances with the catalog, which never
+// changes an instance.
+#ifndef CAIRN_SERVER_API_CONSUL_CATALOG_INSTANCE_SNAPSHOT_H_
+#define CAIRN_SERVER_API_CONSUL_CATALOG_INSTANCE_SNAPSHOT_H_
+
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "server/services/registry/catalog.h"
+#include "server/services/registry/registry.h"
+
+namespace cairn::server {
+
+class InstanceSnapshot final : public InstanceSource {
+ public:
+  // Builds the indexes, so call it on the worker. An instance may be listed several times.
+  explicit InstanceSnapshot(std::vector<CatalogInstancePtr> instances);
+
+  void Visit(const RegistryScope& scope,
+             const std::function<bool(const v1::Instance&)>& visit) const override;
+  void VisitNode(const std::string& name_space, const std::string& node,
+                 const std::function<bool(const v1::Instance&)>& visit) const override;
+
+ private:
+  using Text = std::string_view;
+
+  const std::vector<CatalogInstancePtr> instances_;
+  std::map<std::tuple<Text, Text, Text>, const v1::Instance*> by_service_;     // namespace, service, id
+  std::map<std::tuple<Text, Text, Text, Text>, const v1::Instance*> by_node_;  // namespace, node, service, id
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_API_CONSUL_CATALOG_INSTANCE_SNAPSHOT_H_

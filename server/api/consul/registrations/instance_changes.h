@@ -1,0 +1,72 @@
+// Plans the writes of one request of Consul's API. They follow Consul's rule that a node has one service for
+// each ID, and one check for each id.
+//
+// Thread safety: the core loop's thread. An object lives only within a call of the planner of Run().
+#ifndef CAIRN_SERVER_API_CONSUL_REGISTRATIONS_INSTANCE_CHANGES_H_
+#define CAIRN_SERVER_API_CONSUL_REGISTRATIONS_INSTANCE_CHANGES_H_
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "server/api/consul/shared/node_lookup.h"
+
+namespace cairn::server {
+
+// Room for the largest tags and metadata, even if JSON escapes every character.
+inline constexpr size_t kMaxConsulRegistrationBytes = 1 << 20;
+
+class InstanceChanges {
+ public:
+  // Returns what to register. `known` has the instances with the id, which can be of several services.
+  using Edit = absl::FunctionRef<absl::StatusOr<v1::Instance>(const ConsulInstances& known)>;
+  struct Registering {
+    bool keeps_checks = true;  // those that the registration omits
+    bool shares_node = false;  // Several hosts are this node, so the ID may be another host's.
+    uint32_t host_ttl_s = 0;   // See host_binding.h.
+  };
+
+  // Registry::Change() with a planner that gets this class.
+  static void Run(const ConsulOptionsPtr& options, const Caller& caller,
+                  absl::AnyInvocable<absl::Status(InstanceChanges& changes)> planner, ConsulFinished done);
+  // Answers a request whose path ends with the ID of one of the caller's services.
+  static void RunOnServiceInPath(const ConsulOptionsPtr& options, const HttpRequest& request, HttpReply reply,
+                                 std::function<absl::Status(InstanceChanges&, const v1::Instance&)> planner);
+
+  // Replaces what the node has under that ID, of any service.
+  absl::Status Register(const v1::Instance& instance, const Registering& how);
+  // Registers the result of `edit`, or removes a node's record that holds nothing any more. It writes nothing
+  // if nothing would change, so that blocking queries go on waiting, as in Consul.
+  absl::Status Amend(const ConsulPlace& place, Edit edit);
+  absl::Status RemoveCheck(const std::string& node, const std::string& check);
+  void Remove(const v1::Instance& instance) { plan_.Add(InstanceStep::Kind::kRemove, instance); }
+  // An empty note ends the maintenance.
+  void Maintain(const v1::Instance& service, const std::string& note);
+
+  const Caller& caller() const { return caller_; }
+  const NodeLookup& lookup() const { return lookup_; }
+
+ private:
+  InstanceChanges(const ConsulOptionsPtr& options, const Caller& caller, InstancePlan& plan)
+      : options_(*options), lookup_(options), caller_(caller), plan_(plan) {}
+
+  absl::Status Put(const ConsulPlace& place, Edit edit, bool is_registration);
+  // True only if registering `wanted` would certainly change nothing.
+  bool IsRegistered(const v1::Instance& wanted, const ConsulInstances& known) const;
+  // Removes the service that had the owner's ID, and renames the checks that had its checks' ids.
+  void TakeNames(const v1::Instance& owner, bool takes_service_id);
+  // Returns the plan's registration of a stored instance. If there is none, it adds one that changes nothing.
+  v1::Instance& PlannedFormOf(const v1::Instance& stored);
+
+  const ConsulDoorOptions& options_;
+  const NodeLookup lookup_;
+  const Caller& caller_;
+  InstancePlan& plan_;
+  std::vector<std::pair<v1::Instance, bool>> owners_;  // the arguments for TakeNames()
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_API_CONSUL_REGISTRATIONS_INSTANCE_CHANGES_H_

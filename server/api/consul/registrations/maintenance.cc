@@ -1,0 +1,81 @@
+#include "server/api/consul/registrations/maintenance.h"
+
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "server/api/consul/registrations/instance_changes.h"
+#include "server/api/consul/shared/consul_query.h"
+
+namespace cairn::server {
+namespace {
+
+using cairn::v1::Instance;
+
+// Returns the note of the maintenance, or "" for its end.
+absl::StatusOr<std::string> MaintenanceNoteOf(const HttpRequest& request, bool of_node) {
+  bool on = false;
+  const std::string* enable = request.Query("enable");
+  if (enable == nullptr || !absl::SimpleAtob(*enable, &on))
+    return absl::InvalidArgumentError("Missing value for enable");
+  if (!on) return std::string();
+  const std::string* reason = request.Query("reason");
+  const bool has_reason = reason != nullptr && !reason->empty();
+  if (of_node) return NoteOf(std::string(kNodeMaintenance) + (has_reason ? ": " + *reason : ""));
+  return has_reason ? NoteOf(*reason) : "Maintenance mode is enabled for this service";
+}
+
+void MaintainService(const ConsulOptionsPtr& options, const HttpRequest& request, HttpReply reply) {
+  InstanceChanges::RunOnServiceInPath(options, request, std::move(reply),
+                                      [note = MaintenanceNoteOf(request, /*of_node=*/false)](
+                                          InstanceChanges& changes, const Instance& service) {
+                                        if (note.ok()) changes.Maintain(service, *note);
+                                        return note.status();
+                                      });
+}
+
+// The node's record covers all present and later services. A caller who may not write it maintains each of
+// the present ones instead.
+absl::Status PlanNodeMaintenance(const ConsulOptionsPtr& options, const ConsulCaller& node,
+                                 const std::string& note, InstanceChanges& changes) {
+  const ConsulInstances services = changes.lookup().OfNode(node.node);
+  if (absl::Status status = changes.lookup().CheckWrites(changes.caller(), services); !status.ok())
+    return status;
+  const ConsulInstances records = changes.lookup().RecordsOf(node.node);
+  const bool writes_record = services.empty() ||
+                             (!records.empty() && !NodeMaintenanceOf(records[0]).empty()) ||
+                             options->allows(changes.caller(), NeedToWriteNode(node.node));
+  for (const Instance& service : services) {
+    if (note.empty() ? IsInNodeMaintenance(service) : !writes_record && !IsSetByHand(service))
+      changes.Maintain(service, note);
+  }
+  if (!writes_record) return absl::OkStatus();
+  return changes.Amend({kConsulNodes, node.node, InstanceIdOf(node.node, "")},
+                       [&](const ConsulInstances& known) {
+                         Instance record = known.empty() ? InstanceOfNode(node) : OwnFieldsOf(known[0]);
+                         SetNodeMaintenance(note, &record);
+                         return record;
+                       });
+}
+
+void MaintainNode(const ConsulOptionsPtr& options, const HttpRequest& request, HttpReply reply) {
+  const absl::StatusOr<std::string> note = MaintenanceNoteOf(request, /*of_node=*/true);
+  if (!note.ok()) return reply(ConsulError(note.status()));
+  if (!note->empty() && options->callers.IsHiddenByProxy(request))
+    return reply(ConsulError(HiddenByProxyError("use agent/service/maintenance")));
+  const Caller caller = reply.caller();
+  InstanceChanges::Run(options, caller,
+                       std::bind_front(PlanNodeMaintenance, options, options->callers.Of(request), *note),
+                       ReplyToConsul(std::move(reply)));
+}
+
+}  // namespace
+
+void AddMaintenanceRoutes(HttpRouter& router, const ConsulOptionsPtr& options) {
+  router.Add("PUT", "/v1/agent/service/maintenance/*", Rule::kServiceWrite,
+             std::bind_front(MaintainService, options));
+  router.Add("PUT", "/v1/agent/maintenance", Rule::kServiceWrite, std::bind_front(MaintainNode, options));
+}
+
+}  // namespace cairn::server

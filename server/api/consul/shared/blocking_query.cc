@@ -1,0 +1,45 @@
+#include "server/api/consul/shared/blocking_query.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace cairn::server {
+
+BlockingQuery::~BlockingQuery() {
+  if (watch_.has_value()) --all_->waiting;
+}
+
+void BlockingQuery::Start(const ConsulQuery& query, HttpReply reply) {
+  constexpr absl::Duration kSlowPoll = absl::Seconds(5);
+  WatchPlace taken = reply.caller().TakeWatch(&Usage::long_polls, all_->waiting, all_->most);
+  const bool polls = taken.refusal == ClientError::kWatchLimit;
+  if (taken.refusal != ClientError::kOk && !polls) {
+    return reply(HttpResponse::Text(429, absl::StrCat("too many blocking queries wait at this member (limit ",
+                                                      all_->most, "): ask another one\n")));
+  }
+  const auto owner = std::make_shared<std::shared_ptr<BlockingQuery>>(shared_from_this());
+  owner_ = owner;
+  reply.WhenGone([owner] {
+    if (const auto self = *owner) self->TakeReply();
+  });
+  reply_.emplace(std::move(reply));
+  timer_ =
+      all_->loop.After(polls ? std::min(query.wait, kSlowPoll) : query.wait, WhileWaiting([this] { End(); }));
+  if (polls) return;
+  watch_ = std::move(taken.holding);
+  ++all_->waiting;
+  Watch();
+}
+
+void BlockingQuery::RequireQuorum() {
+  if (quorum_.has_value()) return;
+  quorum_.emplace(all_->loop, all_->age, WhileWaiting([this] { Refuse(LostQuorumError(), TakeReply()); }));
+}
+
+HttpReply BlockingQuery::TakeReply() {
+  if (const auto owner = owner_.lock()) owner->reset();
+  HttpReply reply = *std::move(reply_);
+  reply_.reset();
+  return reply;
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,52 @@
+#include "server/services/registry/host_state.h"
+
+#include "absl/strings/str_cat.h"
+#include "common/instance/conventions.h"
+#include "common/names/checks.h"
+#include "common/names/limits.h"
+#include "common/utf8.h"
+#include "server/services/registry/registry.h"
+
+namespace cairn::server {
+
+std::optional<HostTrouble> TroubleOfNode(const v1::Instance& record) {
+  HostTrouble trouble;
+  const auto maintenance = record.metadata().find(kNodeMaintenanceKey);
+  if (maintenance != record.metadata().end() && !maintenance->second.empty()) {
+    trouble.note = maintenance->second;
+    trouble.is_maintenance = true;
+  } else {
+    if (record.state() == v1::INSTANCE_STATE_PASSING) return std::nullopt;
+    const bool warns = record.state() == v1::INSTANCE_STATE_WARNING;
+    if (warns) trouble.state = v1::INSTANCE_STATE_WARNING;
+    trouble.note = absl::StrCat("its host ", record.service(), warns ? " warns" : " is critical");
+    for (const v1::CheckStatus& check : record.check_status()) {
+      if (check.state() == record.state())
+        absl::StrAppend(&trouble.note, "; check ", check.id(), check.note().empty() ? "" : ": ",
+                        check.note());
+    }
+  }
+  trouble.note = RepairedLine(trouble.note, registry_limits::kNoteBytes);
+  return trouble;
+}
+
+std::string_view HostOf(const v1::Instance& instance) {
+  return instance.namespace_() == "default" ? NodeNameOf(instance) : std::string_view();
+}
+
+void ShowToCallers(const HostTrouble* host, v1::Instance* instance) {
+  if (host != nullptr) {
+    const bool fails = host->state == v1::INSTANCE_STATE_CRITICAL;
+    if (instance->state() == v1::INSTANCE_STATE_PASSING ||
+        (fails && instance->state() != v1::INSTANCE_STATE_CRITICAL && !instance->draining())) {
+      instance->set_state(host->state);
+      instance->set_note(host->note);
+    }
+    if (host->is_maintenance) instance->set_set_state(v1::INSTANCE_STATE_CRITICAL);
+    if (fails) instance->set_held(false);
+  }
+  meaning::ImpliedFields(*instance).WriteTo(instance);
+  RedactSecrets(instance);
+}
+
+}  // namespace cairn::server
