@@ -82,8 +82,14 @@ absl::Status Agent::Listen(const client::ClientOptions& cluster) {
     log_.Info("answering", {{"address", absl::StrCat(listen_host_, ":", port())}});
   }
   if (consul_config_) {
+    services_.SetNode(std::nullopt);
+    const auto on_node = [this, alive = std::weak_ptr<bool>(alive_)](const std::string& node) {
+      boost::asio::post(io_, [this, alive, node] {
+        if (!alive.expired()) services_.SetNode(node);
+      });
+    };
     absl::StatusOr<std::unique_ptr<ConsulListener>> consul =
-        ConsulListener::Start(*consul_config_, cluster, log_);
+        ConsulListener::Start(*consul_config_, cluster, log_, on_node);
     if (!consul.ok()) return consul.status();
     consul_ = *std::move(consul);
     api_.Show(consul_.get());

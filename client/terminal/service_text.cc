@@ -7,8 +7,10 @@
 #include <cstdint>
 #include <map>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "client/registry_client.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -55,7 +57,13 @@ std::map<std::string, std::string> MetadataOf(const v1::Instance& instance) {
 std::string StateText(const v1::Instance& instance) {
   std::string text = StateName(instance.state());
   if (instance.expired()) text += ", TTL ran out";
-  if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED) text += ", set by hand";
+  bool is_maintained = false;
+  for (const v1::InstanceDecision& decision : instance.decisions()) {
+    is_maintained = is_maintained || decision.kind() == v1::InstanceDecision::KIND_MAINTENANCE ||
+                    decision.kind() == v1::InstanceDecision::KIND_HOST_MAINTENANCE;
+  }
+  if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED)
+    text += is_maintained ? ", in maintenance" : ", set by hand";
   if (instance.held()) text += ", held: it has failed";
   return text;
 }
@@ -242,6 +250,14 @@ Json ToJson(const v1::Instance& instance) {
   if (instance.expired()) json["expired"] = true;
   if (!instance.note().empty()) json["note"] = BytesToJson(instance.note());
   if (instance.held()) json["held"] = true;
+  for (const v1::InstanceDecision& decision : instance.decisions()) {
+    const std::string kind = v1::InstanceDecision::Kind_Name(decision.kind());
+    Json each = {{"kind", absl::AsciiStrToLower(absl::StripPrefix(kind, "KIND_"))},
+                 {"summary", decision.summary()}};
+    if (!decision.author().empty()) each["author"] = decision.author();
+    if (!decision.reason().empty()) each["reason"] = decision.reason();
+    json["decisions"].push_back(std::move(each));
+  }
   if (instance.check_status_size() > 0) {
     json["checks"] = Json::array();
     for (const v1::CheckStatus& check : instance.check_status()) {
@@ -303,7 +319,15 @@ void PrintInstance(std::ostream& out, const v1::Instance& instance) {
   line("instance",
        Printable(absl::StrCat(instance.namespace_(), "/", instance.service(), " ", instance.id())));
   line("state", StateText(instance));
-  line("note", Printable(instance.note()));
+  bool repeats_note = false;
+  for (const v1::InstanceDecision& decision : instance.decisions()) {
+    line("decision", Printable(absl::StrCat(decision.summary(), decision.author().empty() ? "" : ", by ",
+                                            decision.author(), decision.reason().empty() ? "" : ": ",
+                                            decision.reason())));
+    repeats_note =
+        repeats_note || (!decision.reason().empty() && instance.note().ends_with(decision.reason()));
+  }
+  if (!repeats_note) line("note", Printable(instance.note()));
   line("address", Printable(instance.address()));
   std::vector<std::string> ports;
   for (const v1::Port& port : instance.ports()) ports.push_back(PortText(port));

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "boost/asio/ip/udp.hpp"
 #include "boost/asio/redirect_error.hpp"
 #include "boost/asio/ssl/error.hpp"
 #include "boost/asio/use_awaitable.hpp"
@@ -31,6 +32,15 @@ constexpr uint32_t kHeadLimit = 64 << 10;  // with the interim answers
 constexpr absl::Duration kLookupLimitWithProxy = absl::Seconds(1);
 
 auto Into(error_code& error) { return asio::redirect_error(asio::use_awaitable, error); }
+
+// Linux gives the same error if no local port is free, and if the machine has no address for that network.
+// UDP has its own ports, and its connect() sends nothing.
+bool HasSourceAddressFor(const asio::any_io_executor& executor, const asio::ip::tcp::endpoint& target) {
+  error_code error;
+  asio::ip::udp::socket socket(executor);
+  error = socket.connect({target.address(), target.port()}, error);
+  return error != boost::system::errc::address_not_available;
+}
 
 }  // namespace
 
@@ -157,6 +167,7 @@ awaitable<bool> ClientConnection::Connect(std::vector<Endpoint> endpoints, const
   sockets.reserve(endpoints.size());
   asio::ip::tcp::socket* winner = nullptr;
   size_t failed = 0;
+  bool lacks_port = false;
   error_code last_error, ignored;
   const Lifetime racing;
   while (winner == nullptr && failed < endpoints.size() && !is_late_) {
@@ -171,6 +182,8 @@ awaitable<bool> ClientConnection::Connect(std::vector<Endpoint> endpoints, const
         if (error) ++failed;
         if (!error && winner == nullptr) winner = &sockets[next];
         last_error = error;
+        lacks_port = lacks_port || (error == boost::system::errc::address_not_available &&
+                                    HasSourceAddressFor(socket_.get_executor(), endpoints[next]));
         news_.cancel();
       }));
     }
@@ -178,6 +191,8 @@ awaitable<bool> ClientConnection::Connect(std::vector<Endpoint> endpoints, const
                                                        : asio::steady_timer::time_point::max());
     co_await news_.async_wait(Into(ignored));
   }
+  if (winner == nullptr && lacks_port)
+    co_return Fail(Step::kConnect, asio::error::address_in_use, "no local port is free");
   if (winner == nullptr || is_late_) co_return Fail(Step::kConnect, last_error);
   socket_ = std::move(*winner);
   ignored = socket_.set_option(asio::ip::tcp::no_delay(true), ignored);

@@ -45,6 +45,7 @@ CARRIED_AS_BYTES = {
 # Published files cannot import the option `since`. A service refuses or drops each of these fields below its level.
 GATED_BY_A_SERVICE: dict[str, int] = {
     "cairn.v1.ConfigEdit.guard": 15,
+    "cairn.v1.Instance.decisions": 15,
     "cairn.v1.RolloutGuard.finds_services": 15,
 }
 # Only commands of the given level write these new records.

@@ -19,11 +19,11 @@ namespace {
 class RunningConsulListener final : public ConsulListener {
  public:
   RunningConsulListener(ConsulConfig config, std::vector<server::CheckUrl> members, FreshLogins logins,
-                        Logger& log)
+                        Logger& log, std::function<void(const std::string&)> on_node)
       : config_(std::move(config)),
         logins_(std::move(logins)),
         members_(io_, std::move(members), logins_, log, [this] { heartbeat_.BeatNow(); }),
-        heartbeat_(io_, config_, members_, logins_, log),
+        heartbeat_(io_, config_, members_, logins_, log, std::move(on_node)),
         forwarding_(members_, heartbeat_, logins_) {}
 
   ~RunningConsulListener() override {
@@ -105,9 +105,9 @@ class RunningConsulListener final : public ConsulListener {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ConsulListener>> ConsulListener::Start(const ConsulConfig& config,
-                                                                      const client::ClientOptions& cluster,
-                                                                      Logger& log) {
+absl::StatusOr<std::unique_ptr<ConsulListener>> ConsulListener::Start(
+    const ConsulConfig& config, const client::ClientOptions& cluster, Logger& log,
+    std::function<void(const std::string&)> on_node) {
   std::vector<server::CheckUrl> members;
   const char* scheme = cluster.ca_file.empty() && cluster.cert_file.empty() ? "http://" : "https://";
   for (const std::string& endpoint : cluster.endpoints) {
@@ -122,8 +122,8 @@ absl::StatusOr<std::unique_ptr<ConsulListener>> ConsulListener::Start(const Cons
       {std::ranges::any_of(members, &server::Url::tls), cluster.ca_file, cluster.cert_file, cluster.key_file,
        cluster.token_file, cluster.user, cluster.password, config.default_token_file});
   if (!logins.ok()) return logins.status();
-  auto listener =
-      std::make_unique<RunningConsulListener>(config, std::move(members), *std::move(logins), log);
+  auto listener = std::make_unique<RunningConsulListener>(config, std::move(members), *std::move(logins), log,
+                                                          std::move(on_node));
   if (absl::Status status = listener->Listen(); !status.ok()) return status;
   log.Info("answering Consul's clients",
            {{"address", absl::StrCat(config.listen.host, ":", config.listen.port)}});

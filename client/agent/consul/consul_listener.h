@@ -5,7 +5,9 @@
 #ifndef CAIRN_CLIENT_AGENT_CONSUL_CONSUL_LISTENER_H_
 #define CAIRN_CLIENT_AGENT_CONSUL_CONSUL_LISTENER_H_
 
+#include <functional>
 #include <memory>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "client/agent/shared/settings.h"
@@ -18,10 +20,11 @@ namespace cairn::agent {
 class ConsulListener {
  public:
   // It does not wait for the cluster. FAILED_PRECONDITION: the port is taken. INVALID_ARGUMENT: a file cannot
-  // be used. `log` is borrowed.
-  static absl::StatusOr<std::unique_ptr<ConsulListener>> Start(const ConsulConfig& config,
-                                                               const client::ClientOptions& cluster,
-                                                               Logger& log);
+  // be used. `log` is borrowed. The listener's thread calls `on_node` within seconds, and after each change,
+  // with the name of the host's node. That is empty if the host is no node of its own.
+  static absl::StatusOr<std::unique_ptr<ConsulListener>> Start(
+      const ConsulConfig& config, const client::ClientOptions& cluster, Logger& log,
+      std::function<void(const std::string&)> on_node);
   // Closes all connections. The host's sessions and services last until their TTL ends.
   virtual ~ConsulListener() = default;
 

@@ -19,6 +19,8 @@ constexpr std::chrono::milliseconds kBeatPeriod(consul_host::kShortestTtlS * 100
 constexpr absl::Duration kBeatLimit = absl::Seconds(3);
 constexpr std::chrono::milliseconds kPauseAfterFailedBeat(1000);
 constexpr std::chrono::seconds kPauseAfterRefusedBeat(2);
+// The services of the file wait so long for a member to name the node. Then the host's address stands in.
+constexpr std::chrono::seconds kWaitForNode(3);
 
 std::optional<address> AddressInText(const std::string& text) {
   boost::system::error_code error;
@@ -38,12 +40,14 @@ std::string TextInAnswer(const HttpAnswer& answer, const char* path) {
 }  // namespace
 
 HostHeartbeat::HostHeartbeat(boost::asio::io_context& io, const ConsulConfig& config, MemberChoice& members,
-                             const FreshLogins& logins, Logger& log)
+                             const FreshLogins& logins, Logger& log,
+                             std::function<void(const std::string&)> on_node)
     : io_(io),
       config_(config),
       members_(members),
       logins_(logins),
       log_(log),
+      on_node_(std::move(on_node)),
       binding_header_(
           absl::StrCat(consul_host::kTtlHeader, ": ", absl::ToInt64Seconds(config.host_ttl), "\r\n")),
       address_(config.address.empty() ? AddressTowards(io, members.all()) : AddressInText(config.address)),
@@ -53,6 +57,7 @@ HostHeartbeat::HostHeartbeat(boost::asio::io_context& io, const ConsulConfig& co
 }
 
 Async<void> HostHeartbeat::Run() {
+  const SteadyClock::time_point patient_until = SteadyClock::now() + kWaitForNode;
   while (true) {
     const absl::Status reachable = co_await members_.AwaitMember();
     const SteadyClock::time_point began = SteadyClock::now();
@@ -61,6 +66,7 @@ Async<void> HostHeartbeat::Run() {
     const bool is_answered = co_await Beat();
     if (!is_answered && reachable.ok()) members_.Leave();
     attempted_.WakeAll();
+    if (has_had_answer_ || SteadyClock::now() >= patient_until) TellNode();
     if (is_due_) continue;
     co_await due_.WaitAtMost(!is_answered        ? kPauseAfterFailedBeat
                              : problem().empty() ? began + kBeatPeriod - SteadyClock::now()
@@ -93,7 +99,8 @@ Async<bool> HostHeartbeat::Beat() {
   if (answer.passes()) {
     const std::string ignored = TextInAnswer(answer, "/Ignored");
     // Behind a proxy that the members know, they keep the hosts from replacing each other's services.
-    if (ignored == consul_host::kHiddenByProxy) {
+    is_hidden_ = ignored == consul_host::kHiddenByProxy;
+    if (is_hidden_) {
       node_status_ = absl::OkStatus();
     } else {
       CheckNode(TextInAnswer(answer, "/Node"), beat.local_address);
@@ -151,6 +158,12 @@ void HostHeartbeat::CheckNode(const std::string& node, const address& local) {
                    ", write it as address under consul in the agent's file. If hosts share it, "
                    "they could replace each other's services: add it to the members' --consul-proxies"));
   if (was_ok) log_.Error("Consul's requests are refused", {{"error", std::string(node_status_.message())}});
+}
+
+void HostHeartbeat::TellNode() {
+  std::string node = node_.empty() && address_.has_value() ? address_->to_string() : node_;
+  if (is_hidden_ || !node_status_.ok()) node.clear();
+  if (std::exchange(told_node_, node) != node) on_node_(node);
 }
 
 void HostHeartbeat::SetProblem(std::string problem) {

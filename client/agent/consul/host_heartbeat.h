@@ -5,6 +5,7 @@
 #ifndef CAIRN_CLIENT_AGENT_CONSUL_HOST_HEARTBEAT_H_
 #define CAIRN_CLIENT_AGENT_CONSUL_HOST_HEARTBEAT_H_
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -16,9 +17,9 @@ namespace cairn::agent {
 
 class HostHeartbeat {
  public:
-  // All references are borrowed.
+  // All references are borrowed. `on_node` gets what ConsulListener::Start() describes.
   HostHeartbeat(boost::asio::io_context& io, const ConsulConfig& config, MemberChoice& members,
-                const FreshLogins& logins, Logger& log);
+                const FreshLogins& logins, Logger& log, std::function<void(const std::string&)> on_node);
 
   // Never ends.
   Async<void> Run();
@@ -40,6 +41,7 @@ class HostHeartbeat {
   Async<bool> Beat();
   MemberCall OwnCall(const char* method, const char* target) const;
   void CheckNode(const std::string& node, const boost::asio::ip::address& local);
+  void TellNode();
   void SetProblem(std::string problem);
 
   boost::asio::io_context& io_;
@@ -47,13 +49,15 @@ class HostHeartbeat {
   MemberChoice& members_;
   const FreshLogins& logins_;
   Logger& log_;
+  const std::function<void(const std::string&)> on_node_;
+  std::optional<std::string> told_node_;
   const std::string binding_header_;
   std::string header_ = binding_header_;
   std::optional<boost::asio::ip::address> address_;  // from the file, or else from the route to the members
   std::string node_, problem_, file_problem_;
   absl::Status node_status_;
   std::optional<SteadyClock::time_point> confirmed_at_;
-  bool has_had_answer_ = false, is_due_ = false;
+  bool has_had_answer_ = false, is_hidden_ = false, is_due_ = false;
   Wakeup due_, attempted_;
 };
 

@@ -11,6 +11,7 @@
 #include "client/agent/services/loop_pulse.h"
 #include "client/error.h"
 #include "client/terminal/service_text.h"
+#include "common/names/consul_host.h"
 #include "common/utf8.h"
 
 namespace cairn::agent {
@@ -96,10 +97,7 @@ void LocalServices::Set(const std::vector<ServiceConfig>& services) {
     service.is_overdue = false;
     if (!std::exchange(service.refused, "").empty()) service.state = v1::INSTANCE_STATE_STARTING;
     if (!same_checks) BeginChecks(&service);
-    if (keeper_ == nullptr) continue;
-    v1::Instance instance = config.instance;
-    instance.set_state(service.state);
-    keeper_->Keep(std::move(instance), /*resume=*/service.state == v1::INSTANCE_STATE_STARTING);
+    Keep(service);
   }
   for (auto each = services_.begin(); each != services_.end();) {
     if (wanted.count(each->first) > 0) {
@@ -112,6 +110,21 @@ void LocalServices::Set(const std::vector<ServiceConfig>& services) {
     each = services_.erase(each);
   }
   on_change_();
+}
+
+void LocalServices::Keep(const Service& service) {
+  if (keeper_ == nullptr || !node_.has_value()) return;
+  v1::Instance instance = service.config.instance;
+  instance.set_state(service.state);
+  if (!node_->empty()) (*instance.mutable_metadata())[consul_host::kHostKey] = *node_;
+  keeper_->Keep(std::move(instance), /*resume=*/service.state == v1::INSTANCE_STATE_STARTING);
+}
+
+void LocalServices::SetNode(std::optional<std::string> node) {
+  node_ = std::move(node);
+  for (const auto& [name, service] : services_) {
+    if (service.refused.empty()) Keep(service);
+  }
 }
 
 void LocalServices::SetOwnAddress(const std::string& address) {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <tuple>
@@ -45,6 +46,10 @@ class LocalServices {
   // Services without an address get this one. They wait while it is empty.
   void SetOwnAddress(const std::string& address);
   const std::string& own_address() const { return own_address_; }
+
+  // Puts the services on this node of Consul's catalog, so that its checks and its maintenance count for
+  // them. An empty name means none. Registrations wait while it is not known.
+  void SetNode(std::optional<std::string> node);
 
   // Each with its state, except those that the registry refuses and those that are overdue. After
   // StopKeeping, only those that their `on_stop` leaves in place. The services of the file come first, then
@@ -85,6 +90,7 @@ class LocalServices {
 
   client::RegistrationKeeper::Callbacks Callbacks();
   static Name NameOf(const v1::Instance& instance);
+  void Keep(const Service& service);
   void BeginChecks(Service* service);
   void OnCheckChanged(const Name& name);
   void Registered(const Name& name, v1::InstanceState state, const v1::RegisterResult& result);
@@ -98,6 +104,7 @@ class LocalServices {
   bool stopped_ = false;
   std::mt19937_64 random_;  // for when checks run
   std::string own_address_;
+  std::optional<std::string> node_ = "";
   std::vector<ServiceConfig> configured_;  // as Set got them
   std::map<Name, Service> services_;
   absl::Time trouble_logged_ = absl::InfinitePast();

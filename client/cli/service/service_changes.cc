@@ -244,6 +244,7 @@ int EditInstance(Session& session, const InstanceArguments& arguments) {
         absl::InvalidArgumentError("say what to change: --weight, --meta or --remove-meta"));
   v1::EditRequest request;
   *request.mutable_instance() = IdOf(arguments, arguments.ids.front());
+  request.set_note(arguments.note);
   if (arguments.weight.has_value()) request.set_weight(*arguments.weight);
   for (const std::string& text : arguments.set_metadata) {
     const absl::StatusOr<std::pair<std::string, std::string>> pair = ParsePair(text);
@@ -265,7 +266,13 @@ int SetInstanceStatus(Session& session, const InstanceArguments& arguments) {
     request.set_note(arguments.note);
     const auto response = RegistryClient(session.client()).SetStatus(request);
     if (!response.ok()) return session.FailOrNo(response.status());
-    return Changed(session, response->header(), response->instance());
+    if (response->has_instance()) return Changed(session, response->header(), response->instance());
+    if (session.json()) {
+      session.PrintJson({{"header", ToJson(response->header())}});
+    } else {
+      session.out() << Printable(id) << " is not registered, and returns without a state set by hand\n";
+    }
+    return kExitOk;
   }
   v1::InspectInstanceRequest inspect;
   *inspect.mutable_instance() = IdOf(arguments, id);
@@ -379,9 +386,9 @@ CLI::App* AddForOne(CLI::App& service, const std::string& name, const std::strin
 
 void AddInstanceEdit(CLI::App& service, Action* action) {
   auto arguments = std::make_shared<InstanceArguments>();
-  CLI::App* command = AddWithId(service, "edit", "Change the weight or metadata of an instance", arguments);
+  CLI::App* command = AddForOne(service, "edit", "Change the weight or metadata of an instance", arguments);
   command->footer(
-      "The change lasts until the instance is registered again. Its heartbeats and checks go on.\n"
+      "The change lasts until the program starts again. Its heartbeats and checks go on.\n"
       "Ends with 3 when there is no such instance.\n\n"
       "Examples:\n"
       "  cairn service edit compute c1 --weight 5\n"
@@ -431,8 +438,8 @@ void AddServiceChanges(CLI::App& service, Action* action) {
   auto drained = std::make_shared<InstanceArguments>();
   CLI::App* drain = AddForOne(service, "drain", "Give an instance no new work, or new work again", drained);
   drain->footer(
-      "Stands above its checks and above a status set by hand, until it is cancelled or the instance is\n"
-      "registered anew.\n\n"
+      "Stands above its checks and above a status set by hand, until it is cancelled or the program\n"
+      "starts again.\n\n"
       "Examples:\n"
       "  cairn service drain compute c1 --note 'moves to another host'\n"
       "  cairn service drain compute c1 --cancel");
@@ -443,6 +450,7 @@ void AddServiceChanges(CLI::App& service, Action* action) {
   CLI::App* status = AddForOne(service, "status", "Show an instance, or set its state by hand", set);
   status->footer(
       "A state set by hand stands above TTL and checks, over new registrations too, until it is cleared.\n"
+      "An unhealthy one also outlasts a removal by a week, for the same id and address.\n"
       "Ends with 3 when there is no such instance.\n\n"
       "Examples:\n"
       "  cairn service status compute c1\n"

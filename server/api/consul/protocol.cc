@@ -67,6 +67,7 @@ ConsulDoorOptions CatalogOptionsOf(const ApiContext& context, rpc::RequestWorker
           .auth_table = context.users,
           .leader_is_lost = context.LeaderIsLostCheck(),
           .age = std::bind_front(&Kernel::StateAgeBound, &kernel),
+          .revision = [&kernel] { return kernel.store_status().revision(); },
           .max_blocking = MaxWaiting(context.options, ConsulDoorOptions().max_blocking)};
 }
 

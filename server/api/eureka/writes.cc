@@ -19,6 +19,7 @@
 #include "server/api/eureka/registration.h"
 #include "server/core/kernel/client_status.h"
 #include "server/services/registry/catalog.h"
+#include "server/services/registry/instance_edit.h"
 #include "server/services/registry/registry.h"
 #include "server/wire/http/http_error.h"
 
@@ -118,6 +119,7 @@ void ChangeInstance(const ApiContext& context, Reads& reads, Target named, PlanW
   context.registry.Change(
       caller,
       [&context, &reads, caller, target, write = std::move(write)](InstancePlan* plan) {
+        plan->origin = internal::ORIGIN_EUREKA;
         if (target->Find(context.registry) == nullptr) FindSpelling(context, reads, caller, target.get());
         if (absl::Status status = CheckWrite(context, caller, *target); !status.ok()) return status;
         const CatalogInstancePtr stored = target->Find(context.registry);
@@ -140,13 +142,24 @@ void PlanOverride(const v1::Instance& instance, std::optional<InstanceStatus> st
   if (instance.draining()) plan->Add(Step::kEndDrain, named, {}, note);
 }
 
+// Each run of a Java client has another timestamp. Other clients may send none.
+internal::Relation RelationTo(const CatalogInstance* stored, const v1::Instance& registered) {
+  const bool has_decisions = stored != nullptr && !stored->whole().decisions().empty();
+  if (!has_decisions || stored->reported != registered.state() ||
+      !IsSameRegistration(stored->own(), registered))
+    return internal::RELATION_REPLACES;
+  return DirtyTimestamp(registered) != 0 ? internal::RELATION_SAME_RUN : internal::RELATION_REPEATS;
+}
+
 void PlanRegistration(const CatalogInstance* stored, const Registration& registration, InstancePlan* plan) {
+  plan->origin = internal::ORIGIN_EUREKA;
   const int64_t timestamp = DirtyTimestamp(registration.instance);
   if (stored != nullptr && timestamp != 0 && timestamp < DirtyTimestamp(stored->shown)) return;
   v1::Instance instance = registration.instance;
   if (stored != nullptr && IsPutInService(*stored, instance)) instance.set_state(stored->reported);
   instance.set_generation(stored == nullptr ? 0 : stored->shown.generation());
-  plan->steps.push_back({Step::kRegister, std::move(instance)});
+  const internal::Relation relation = RelationTo(stored, instance);
+  plan->steps.push_back({.kind = Step::kRegister, .instance = std::move(instance), .relation = relation});
   if (registration.overridden.has_value() && (stored == nullptr || !OverrideOf(stored->whole()).has_value()))
     PlanOverride(registration.instance, registration.overridden, plan);
 }
@@ -161,7 +174,7 @@ absl::Status PlanEndOfOverride(std::optional<InstanceStatus> status, const Catal
     // Unlike a registration, a report needs no right on the instance's VIPs.
     plan->Add(Step::kReport, whole, v1::INSTANCE_STATE_PASSING);
   } else if (takes_status && OverrideOf(whole).has_value()) {
-    plan->steps.push_back({Step::kRegister, whole});
+    plan->steps.push_back({Step::kRegister, stored.own()});
     SetOwnStatus(*status, &plan->steps.back().instance);
   }
   PlanOverride(whole, std::nullopt, plan);

@@ -9,7 +9,7 @@ namespace cairn::server {
 InstanceHealth HealthOf(const v1::Instance& instance) {
   const v1::InstanceState state = instance.state();
   const bool is_by_hand = instance.draining() || instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED;
-  // The health floor shows a held instance as healthy, and a flapping TTL delays the state of an expired one.
+  // The health floor shows a held instance as healthy, although it has failed.
   const bool has_failed = state == v1::INSTANCE_STATE_CRITICAL || instance.expired() || instance.held();
   const bool serves = state == v1::INSTANCE_STATE_PASSING || state == v1::INSTANCE_STATE_WARNING;
   absl::Duration recheck = absl::Seconds(instance.ttl_s());

@@ -16,6 +16,9 @@ const char* RemedyFor(Shortage shortage) {
       return "too many checks wait for an answer: shorten their timeouts, or remove dead instances";
     case Shortage::kNameLookups:
       return "its name servers are too slow: repair them, or register addresses instead of names";
+    case Shortage::kPorts:
+      return "it has no free local port: widen net.ipv4.ip_local_port_range, or lengthen the checks' "
+             "intervals";
     case Shortage::kProcessor:
       break;
   }

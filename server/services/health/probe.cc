@@ -46,6 +46,7 @@ ProbeResult FailureOf(const ClientConnection& connection, const std::string& hos
     return NotRun(Shortage::kDescriptors, connection.Problem());
   if (failure.error == errc::no_buffer_space || failure.error == errc::not_enough_memory)
     return NotRun(Shortage::kMemory, connection.Problem());
+  if (failure.error == errc::address_in_use) return NotRun(Shortage::kPorts, connection.Problem());
   ProbeResult result = Bad(connection.Problem());
   result.port_closed =
       failure.step == Step::kConnect && failure.error == boost::asio::error::connection_refused;

@@ -26,7 +26,7 @@ struct ProbeTarget {
 };
 
 // What a member lacks when its checks begin late.
-enum class Shortage : uint8_t { kProcessor, kDescriptors, kMemory, kNameLookups };
+enum class Shortage : uint8_t { kProcessor, kDescriptors, kMemory, kNameLookups, kPorts };
 
 struct CheckDelay {
   absl::Duration time;

@@ -93,6 +93,12 @@ std::string CauseInHealth(const CatalogInstance& was, const CatalogInstance& is)
 std::string CauseOfState(const CatalogInstance& was, const CatalogInstance& is) {
   const v1::Instance& before = was.shown;
   const v1::Instance& after = is.shown;
+  if (was.whole().mod_revision() == is.whole().mod_revision()) {  // Only its host has changed.
+    if (after.state() != is.whole().state()) return after.note();
+    if (after.set_state() != is.whole().set_state()) return "its host is in maintenance";
+    return before.set_state() != after.set_state() ? "the maintenance of its host has ended"
+                                                   : "its host passes again";
+  }
   if (after.draining() != before.draining() || (after.draining() && after.note() != before.note()))
     return !after.draining() ? "the drain has ended" : after.note().empty() ? "drained" : after.note();
   if (after.set_state() != before.set_state() ||

@@ -10,6 +10,7 @@
 #include "common/instance/conventions.h"
 #include "common/names/checks.h"
 #include "proto/internal/registry.pb.h"
+#include "server/services/registry/instance_edit.h"
 #include "server/services/registry/registry.h"
 #include "storage/mvcc/wire.h"
 #include "storage/tables/registry/instance_record.h"
@@ -72,6 +73,13 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
   auto instance = std::make_shared<CatalogInstance>();
   instance->encoded = storage::EncodeInstance(record, mod_revision);
   if (!instance->shown.ParseFromString(instance->encoded)) return nullptr;
+  if (record.overrides().has_edit()) {
+    internal::EditedFields fields;
+    if (!fields.ParseFromString(record.overrides().edited_fields())) return nullptr;
+    instance->unedited = std::make_shared<const cairn::v1::Instance>(instance->shown);
+    ShowEditedFields(fields, &instance->shown);
+    instance->encoded = instance->shown.SerializeAsString();
+  }
   if (HasSecrets(instance->shown) || !meaning::ImpliedFields(instance->shown).empty())
     ShowWithHost(nullptr, mod_revision, instance.get());
   instance->lease = record.lease();
@@ -95,6 +103,7 @@ void Catalog::BeginAt(Revision revision) {
   by_folded_key_.clear();
   nodes_.clear();
   troubled_nodes_.clear();
+  hosted_.clear();
   empty_.clear();
   by_oldest_removal_.clear();
   by_change_.clear();
@@ -138,7 +147,7 @@ void Catalog::FollowNode(const CatalogService& service, Revision revision, const
   troubled_nodes_.erase(node);
   if (trouble.has_value()) troubled_nodes_.emplace(node, *trouble);
   std::vector<const cairn::v1::Instance*> hosted;
-  VisitNode("default", node, [&hosted](const cairn::v1::Instance& instance) {
+  VisitNode("", node, [&hosted](const cairn::v1::Instance& instance) {
     hosted.push_back(&instance);
     return true;
   });
@@ -221,6 +230,16 @@ void Catalog::VisitNode(std::string_view name_space, std::string_view node,
   // Consul's clients may write any name. With a zero byte it would be taken for a node and a service behind
   // it.
   if (node.find('\0') != std::string_view::npos) return;
+  if (name_space.empty()) {
+    bool goes_on = true;
+    for (auto at = hosted_.begin(); goes_on && at != hosted_.end(); ++at) {
+      VisitNode(at->first, node, [&](const cairn::v1::Instance& instance) {
+        goes_on = HostOf(instance) != node || visit(instance);
+        return goes_on;
+      });
+    }
+    return;
+  }
   const std::string prefix = KeyOf(name_space, node) + '\0';
   for (auto at = nodes_.lower_bound(prefix); at != nodes_.end() && at->starts_with(prefix); ++at) {
     const std::string_view rest = std::string_view(*at).substr(prefix.size());
@@ -309,6 +328,11 @@ void Catalog::Count(const CatalogInstance& instance, CatalogService& service, in
   const cairn::v1::InstanceState state = instance.shown.state();
   instances_ += by;
   by_state_[state] += by;
+  if (!HostOf(instance.shown).empty()) {
+    size_t& hosted = hosted_[service.name.name_space];
+    hosted += by;
+    if (hosted == 0) hosted_.erase(service.name.name_space);
+  }
   if (IsHealthy(state)) service.healthy += by;
   if (!instance.shown.held()) return;
   const bool was_degraded = service.held > 0;

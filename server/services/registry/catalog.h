@@ -46,7 +46,8 @@ struct CatalogInstance {
   // The instance before ShowToCallers(), or null if that equals `shown`. It has the headers and bodies of the
   // checks, and lacks the implied fields and the state of its host.
   std::shared_ptr<const cairn::v1::Instance> registered;
-  int64_t lease = 0;  // 0: permanent
+  std::shared_ptr<const cairn::v1::Instance> unedited;  // whole() without its edit; null if it has none
+  int64_t lease = 0;                                    // 0: permanent
   cairn::v1::InstanceState reported = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
   bool address_is_taken = false;  // A newer instance answers one of its checks.
   uint32_t put_off_s = 0;         // A hold has delayed its removal by this time.
@@ -55,6 +56,7 @@ struct CatalogInstance {
   int64_t first_registered_ms = 0;
 
   const cairn::v1::Instance& whole() const { return registered != nullptr ? *registered : shown; }
+  const cairn::v1::Instance& own() const { return unedited != nullptr ? *unedited : whole(); }
   storage::Revision mod_revision() const { return storage::Revision(shown.mod_revision()); }
 };
 using CatalogInstancePtr = std::shared_ptr<const CatalogInstance>;
@@ -145,12 +147,9 @@ class Catalog {
                      const std::function<bool(const CatalogService&)>& visit) const;
 
   // The instances of the namespace that are on the node (NodeNameOf), by service and id, until `visit`
-  // answers false.
+  // answers false. An empty namespace stands for all instances whose HostOf() is the node.
   void VisitNode(std::string_view name_space, std::string_view node,
                  const std::function<bool(const cairn::v1::Instance&)>& visit) const;
-
-  // Null if the instance's host passes.
-  const HostTrouble* TroubleOfHost(const cairn::v1::Instance& instance) const;
 
   // Of all its instances, sorted.
   static const std::vector<std::string>& TagsOf(const CatalogService& service);
@@ -177,6 +176,8 @@ class Catalog {
 
  private:
   CatalogService& ServiceOf(std::string_view name_space, std::string_view service);
+  // Null if the instance's host passes.
+  const HostTrouble* TroubleOfHost(const cairn::v1::Instance& instance) const;
   // Adds or replaces an instance, and shows the state of its host.
   InstanceChanged Put(CatalogService& service, std::string_view id, CatalogInstancePtr instance);
   void Count(const CatalogInstance& instance, CatalogService& service, int by);
@@ -196,6 +197,7 @@ class Catalog {
   absl::flat_hash_map<std::string, ServiceList> by_folded_key_;  // the same, with the service in lower case
   absl::btree_set<std::string> nodes_;  // of each instance: namespace NUL node NUL service NUL id
   absl::flat_hash_map<std::string, HostTrouble> troubled_nodes_;
+  absl::btree_map<std::string, size_t> hosted_;  // by namespace: the instances that have a HostOf()
   absl::btree_map<std::string, storage::Revision> namespaces_changed_;
   storage::Revision changed_{1};
   // What began when the catalog did, and services that were forgotten since: nothing is known of changes up

@@ -21,7 +21,8 @@ constexpr size_t kWaitingCommandBytes = 1 << 10;
 constexpr size_t kMaxWaitingCommandBytes = 64 << 20;
 
 size_t SpecBytes(const internal::RegistryCommand& command) {
-  size_t bytes = command.register_().spec().size() + command.edit().spec().size();
+  size_t bytes =
+      command.register_().spec().size() + command.edit().spec().size() + command.edit().fields().size();
   for (const internal::RegistryCommand& step : command.steps().steps()) bytes += SpecBytes(step);
   return bytes;
 }

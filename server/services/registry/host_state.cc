@@ -1,6 +1,8 @@
 #include "server/services/registry/host_state.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/absl_view.h"
 #include "common/instance/conventions.h"
 #include "common/names/checks.h"
 #include "common/names/limits.h"
@@ -8,6 +10,19 @@
 #include "server/services/registry/registry.h"
 
 namespace cairn::server {
+namespace {
+
+void AddHostMaintenance(const HostTrouble& host, v1::Instance* instance) {
+  instance->set_set_state(v1::INSTANCE_STATE_CRITICAL);
+  v1::InstanceDecision& decision = *instance->add_decisions();
+  decision.set_kind(v1::InstanceDecision::KIND_HOST_MAINTENANCE);
+  decision.set_summary(absl::StrCat("host ", ToAbsl(HostOf(*instance)), " in maintenance"));
+  decision.set_author(host.author);
+  const absl::string_view reason = absl::StripPrefix(host.note, ToAbsl(kNodeMaintenance));
+  decision.set_reason(std::string(absl::StripPrefix(reason, ": ")));
+}
+
+}  // namespace
 
 std::optional<HostTrouble> TroubleOfNode(const v1::Instance& record) {
   HostTrouble trouble;
@@ -15,6 +30,9 @@ std::optional<HostTrouble> TroubleOfNode(const v1::Instance& record) {
   if (maintenance != record.metadata().end() && !maintenance->second.empty()) {
     trouble.note = maintenance->second;
     trouble.is_maintenance = true;
+    const auto author = record.metadata().find(kNodeMaintainerKey);
+    if (author != record.metadata().end())
+      trouble.author = RepairedLine(author->second, registry_limits::kNoteBytes);
   } else {
     if (record.state() == v1::INSTANCE_STATE_PASSING) return std::nullopt;
     const bool warns = record.state() == v1::INSTANCE_STATE_WARNING;
@@ -31,7 +49,8 @@ std::optional<HostTrouble> TroubleOfNode(const v1::Instance& record) {
 }
 
 std::string_view HostOf(const v1::Instance& instance) {
-  return instance.namespace_() == "default" ? NodeNameOf(instance) : std::string_view();
+  if (instance.namespace_() == kConsulNodes) return {};
+  return instance.namespace_() == "default" ? NodeNameOf(instance) : NodeOfAgent(instance);
 }
 
 void ShowToCallers(const HostTrouble* host, v1::Instance* instance) {
@@ -42,7 +61,7 @@ void ShowToCallers(const HostTrouble* host, v1::Instance* instance) {
       instance->set_state(host->state);
       instance->set_note(host->note);
     }
-    if (host->is_maintenance) instance->set_set_state(v1::INSTANCE_STATE_CRITICAL);
+    if (host->is_maintenance) AddHostMaintenance(*host, instance);
     if (fails) instance->set_held(false);
   }
   meaning::ImpliedFields(*instance).WriteTo(instance);

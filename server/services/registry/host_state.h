@@ -13,8 +13,11 @@
 
 namespace cairn::server {
 
-// The metadata of a node's record that holds the note of its maintenance.
+// The metadata of a node's record that holds the note and the author of its maintenance.
 inline constexpr char kNodeMaintenanceKey[] = "consul-maintenance";
+inline constexpr char kNodeMaintainerKey[] = "consul-maintenance-by";
+// So begins that note. A colon and a reason may follow.
+inline constexpr std::string_view kNodeMaintenance = "Maintenance mode is enabled for this node";
 
 struct HostTrouble {
   bool operator==(const HostTrouble&) const = default;
@@ -22,11 +25,13 @@ struct HostTrouble {
   v1::InstanceState state = v1::INSTANCE_STATE_CRITICAL;  // or WARNING
   std::string note = {};
   bool is_maintenance = false;
+  std::string author = {};
 };
 
 // Returns nothing if the node passes.
 std::optional<HostTrouble> TroubleOfNode(const v1::Instance& record);
-// Returns the node whose state counts for the instance, or "".
+// Returns the node whose state counts for the instance, or "". The rights on a node cover only namespace
+// "default", so an instance of another one must name its host itself.
 std::string_view HostOf(const v1::Instance& instance);
 
 // Turns a stored instance into what the callers of every API get. `host` is null if its host passes.

@@ -1,4 +1,4 @@
-// What Registry.Edit may change in an instance.
+// What an edit may change in an instance. The store keeps those fields apart from the registration.
 //
 // Thread safety: free functions.
 
@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "proto/cairn/v1/registry.pb.h"
+#include "proto/internal/registry.pb.h"
 
 namespace cairn::server {
 
@@ -15,6 +16,17 @@ absl::Status CheckInstanceEdit(const v1::EditRequest& request);
 
 // Returns false if the instance was already as the request wants it.
 bool ApplyInstanceEdit(const v1::EditRequest& request, v1::Instance* instance);
+
+// An edit has turned `before` into `after`. Returns how that differs from the program's own form.
+internal::EditedFields EditedFieldsOf(const v1::Instance& own, const v1::Instance& before,
+                                      const v1::Instance& after);
+// Puts the fields into the program's own form, and names them in its decision.
+void ShowEditedFields(const internal::EditedFields& fields, v1::Instance* instance);
+
+// True if two registrations describe the same program. States and Consul's bookkeeping do not count.
+bool IsSameRegistration(const v1::Instance& a, const v1::Instance& b);
+// Leaves the fields that are stored as the spec.
+void KeepOwnersFields(v1::Instance& instance);
 
 }  // namespace cairn::server
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "proto/cairn/v1/registry.pb.h"
+#include "proto/internal/registry.pb.h"
 
 namespace cairn::server {
 
@@ -18,10 +19,12 @@ struct InstanceStep {
 
   Kind kind;
   // Its generation is the one that the planner has seen. With 0, a registration needs a free id, and another
-  // step takes any generation. Only kRegister and kEdit have more than the names.
+  // step takes any generation. kRegister has the program's fields without an edit, kEdit has
+  // CatalogInstance::whole() with its changes, and the others have only the names.
   v1::Instance instance;
   v1::InstanceState state = v1::INSTANCE_STATE_UNSPECIFIED;  // for kSetState and kReport
   std::string note = {};
+  internal::Relation relation = internal::RELATION_AMENDS;  // for kRegister
 };
 
 struct InstancePlan {
@@ -35,6 +38,9 @@ struct InstancePlan {
     instance.set_generation(named.generation());
   }
 
+  bool has_older_members =
+      false;  // For the planner: the level is below 15, so origins and relations are dropped.
+  internal::Origin origin = internal::ORIGIN_CAIRN;
   std::vector<InstanceStep> steps;
 };
 

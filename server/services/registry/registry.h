@@ -25,6 +25,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/names/consul_host.h"
 #include "proto/cairn/v1/registry.pb.h"
 #include "server/access/caller.h"
 #include "server/core/kernel/table_watch.h"
@@ -47,11 +48,21 @@ struct RegistryScope {
 // The namespace of node records. A record's service is the node's name, and its id is that name plus "/".
 inline constexpr char kConsulNodes[] = "consul-nodes";
 
-// The node that an instance is on: what stands before the first "/" of its id, else its address. So Consul's
-// clients know nodes (server/api/consul/shared/consul_instance.h).
+// The node of the agent that has registered the instance from its file, or "".
+inline std::string_view NodeOfAgent(const cairn::v1::Instance& instance) {
+  if (instance.metadata().empty()) return {};
+  const auto named = instance.metadata().find(consul_host::kHostKey);
+  // The catalog's index separates names by zero bytes.
+  if (named == instance.metadata().end() || named->second.find('\0') != std::string::npos) return {};
+  return named->second;
+}
+
+// The node that an instance is on: its agent's, else what stands before the first "/" of its id, else its
+// address. So Consul's clients know nodes (server/api/consul/shared/consul_instance.h).
 inline std::string_view NodeNameOf(const cairn::v1::Instance& instance) {
   // A right covers a record's service and not its id, so the id must not name the node.
   if (instance.namespace_() == kConsulNodes) return instance.service();
+  if (const std::string_view node = NodeOfAgent(instance); !node.empty()) return node;
   const std::string_view id = instance.id();
   const size_t slash = id.find('/');
   const bool names_node = slash != std::string_view::npos && slash != 0;
@@ -68,7 +79,8 @@ class InstanceSource {
   // their checks have headers and bodies, so that they can be registered again. Never show those to a client.
   virtual void Visit(const RegistryScope& scope,
                      const std::function<bool(const cairn::v1::Instance& instance)>& visit) const = 0;
-  // Those of a namespace that are on one node, by service and id, without a look at the others.
+  // Those of a namespace that are on one node, by service and id, without a look at the others. In the
+  // catalog, an empty namespace stands for all instances that depend on the node's state.
   virtual void VisitNode(const std::string& name_space, const std::string& node,
                          const std::function<bool(const cairn::v1::Instance& instance)>& visit) const = 0;
 };

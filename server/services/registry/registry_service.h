@@ -203,7 +203,8 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   // Answers with the instance after the step.
   template <typename Response>
   void ProposeOne(const Caller& caller, InstanceStep step, Done<Response> done);
-  internal::RegistryCommand CommandOf(InstanceStep step) const;
+  bool HasOlderMembers() const { return kernel_.store().level() < storage::Level::kSafeChoices; }
+  internal::RegistryCommand CommandOf(InstanceStep step, internal::Origin origin) const;
   absl::Status CheckStep(const Caller& caller, const InstanceStep& step);
   void PrepareRegistrations(const Caller& caller, v1::RegisterRequest request,
                             Done<v1::RegisterResponse> done);

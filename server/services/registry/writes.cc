@@ -94,23 +94,6 @@ void RegistryService::ProposeAll(const Caller& caller, std::vector<RegistryComma
 
 namespace {
 
-// Leaves the fields that are stored as the spec. What the registry decides is added when it is shown.
-void KeepOwnersFields(Instance& instance) {
-  instance.clear_ttl_s();
-  instance.clear_remove_after_s();
-  instance.clear_state();
-  instance.clear_generation();
-  instance.clear_create_revision();
-  instance.clear_mod_revision();
-  instance.clear_set_state();
-  instance.clear_draining();
-  instance.clear_expired();
-  instance.clear_note();
-  instance.clear_check_status();
-  instance.clear_held();
-  instance.DiscardUnknownFields();  // no limit counts them
-}
-
 RegistryCommand RegistrationOf(Instance& instance, bool if_unchanged, uint32_t min_ttl_s) {
   RegistryCommand command;
   internal::InstanceRegistration* registration = command.mutable_register_();
@@ -138,6 +121,24 @@ RegistryCommand RegistrationOf(Instance& instance, bool if_unchanged, uint32_t m
   return command;
 }
 
+// The member encodes the edit, because the store must not.
+internal::InstanceEdit EditOf(const Catalog& catalog, InstanceStep step, internal::Origin origin) {
+  Instance& edited = step.instance;
+  internal::InstanceEdit edit;
+  FillKey(edited, edit.mutable_key());
+  edit.set_mod_revision(edited.mod_revision());
+  if (origin == internal::ORIGIN_UNKNOWN) {
+    KeepOwnersFields(edited);
+    edited.SerializeToString(edit.mutable_spec());
+    return edit;
+  }
+  const CatalogInstance& stored = *catalog.FindInstance(edited.namespace_(), edited.service(), edited.id());
+  EditedFieldsOf(stored.own(), stored.whole(), edited).SerializeToString(edit.mutable_fields());
+  edit.set_origin(origin);
+  edit.set_note(step.note);
+  return edit;
+}
+
 // Returns true if checking the instances would hold the loop for more than a few milliseconds.
 bool HasManyParts(const v1::RegisterRequest& request) {
   constexpr size_t kFewParts = 10'000;
@@ -145,7 +146,7 @@ bool HasManyParts(const v1::RegisterRequest& request) {
   for (const Instance& instance : request.instances()) {
     parts += instance.metadata().size() +
              static_cast<size_t>(instance.ports_size() + instance.tags_size() + instance.checks_size() +
-                                 instance.check_status_size());
+                                 instance.check_status_size() + instance.decisions_size());
     for (const cairn::v1::Check& check : instance.checks()) {
       parts += static_cast<size_t>(check.http().headers_size());
       if (parts > kFewParts) return true;
@@ -318,36 +319,38 @@ void RegistryService::Deregister(const Caller& caller, v1::DeregisterRequest req
              });
 }
 
-RegistryCommand RegistryService::CommandOf(InstanceStep step) const {
+RegistryCommand RegistryService::CommandOf(InstanceStep step, internal::Origin origin) const {
   RegistryCommand command;
   switch (step.kind) {
     case InstanceStep::Kind::kRegister:
       command = RegistrationOf(step.instance, /*if_unchanged=*/true, min_ttl_s_);
       command.mutable_register_()->set_time_ms(wall_clock_ms_ != nullptr ? wall_clock_ms_() : 0);
+      command.mutable_register_()->set_origin(origin);
+      if (origin != internal::ORIGIN_UNKNOWN) command.mutable_register_()->set_relation(step.relation);
       break;
     case InstanceStep::Kind::kRemove:
       FillKey(step.instance, command.mutable_deregister()->mutable_key());
+      command.mutable_deregister()->set_origin(origin);
       break;
     case InstanceStep::Kind::kDrain:
     case InstanceStep::Kind::kEndDrain:
       FillKey(step.instance, command.mutable_drain()->mutable_key());
       command.mutable_drain()->set_cancel(step.kind == InstanceStep::Kind::kEndDrain);
       command.mutable_drain()->set_note(step.note);
+      command.mutable_drain()->set_origin(origin);
       break;
     case InstanceStep::Kind::kSetState:
       FillKey(step.instance, command.mutable_set_status()->mutable_key());
       command.mutable_set_status()->set_state(step.state);
       command.mutable_set_status()->set_note(step.note);
+      command.mutable_set_status()->set_origin(origin);
       break;
     case InstanceStep::Kind::kReport:
       FillKey(step.instance, command.mutable_report()->mutable_key());
       command.mutable_report()->set_state(step.state);
       break;
-    case InstanceStep::Kind::kEdit:  // The member builds the new spec, because the store must not encode one.
-      FillKey(step.instance, command.mutable_edit()->mutable_key());
-      command.mutable_edit()->set_mod_revision(step.instance.mod_revision());
-      KeepOwnersFields(step.instance);
-      step.instance.SerializeToString(command.mutable_edit()->mutable_spec());
+    case InstanceStep::Kind::kEdit:
+      *command.mutable_edit() = EditOf(catalog_, std::move(step), origin);
       break;
   }
   return command;
@@ -394,20 +397,22 @@ class RegistryService::PlannedChange : public std::enable_shared_from_this<Plann
   void Plan() {
     service_.heartbeats_.StartAll();  // A write must not overtake them.
     InstancePlan plan;
+    plan.has_older_members = service_.HasOlderMembers();
     absl::Status status = planner_(&plan);
     for (const InstanceStep& step : plan.steps) {
       if (status.ok()) status = service_.CheckStep(caller_, step);
     }
     if (!status.ok()) return done_(status);
     left_.clear();
-    for (InstanceStep& step : plan.steps) left_.push_back(service_.CommandOf(std::move(step)));
+    const internal::Origin origin = plan.has_older_members ? internal::ORIGIN_UNKNOWN : plan.origin;
+    for (InstanceStep& step : plan.steps) left_.push_back(service_.CommandOf(std::move(step), origin));
     ProposeNext();
   }
 
   // Members apply a command without a pause, so it must stay small.
   RegistryCommand TakeCommand() {
     constexpr size_t kMostStepBytes = 256 << 10;
-    const int most_steps = service_.kernel_.store().level() < storage::Level::kSafeChoices ? 1 : 64;
+    const int most_steps = service_.HasOlderMembers() ? 1 : 64;
     RegistryCommand command;
     auto& steps = *command.mutable_steps()->mutable_steps();
     for (size_t bytes = 0; !left_.empty() && steps.size() < most_steps; left_.pop_front()) {
@@ -446,7 +451,8 @@ void RegistryService::Change(const Caller& caller, Planner plan, Checked done) {
 
 template <typename Response>
 void RegistryService::ProposeOne(const Caller& caller, InstanceStep step, Done<Response> done) {
-  RegistryCommand command = CommandOf(step);
+  RegistryCommand command =
+      CommandOf(step, HasOlderMembers() ? internal::ORIGIN_UNKNOWN : internal::ORIGIN_CAIRN);
   pacer_.Propose(caller, std::move(command),
                  [this, alive = alive_, named = std::move(step.instance),
                   done = std::move(done)](Result&& result) mutable {
@@ -454,8 +460,13 @@ void RegistryService::ProposeOne(const Caller& caller, InstanceStep step, Done<R
                    if (!*alive) return done(TableFeed::Stopping());
                    Response response;
                    *response.mutable_header() = answerer_.Header(result.revision);
-                   response.mutable_instance()->ParseFromString(ParseResult(result).instance());
-                   ShowToCallers(catalog_.TroubleOfHost(response.instance()), response.mutable_instance());
+                   if (const CatalogInstancePtr now = FindInstance(NamespaceOrDefault(named.namespace_()),
+                                                                   named.service(), named.id())) {
+                     *response.mutable_instance() = now->shown;
+                   } else if (const std::string gone = ParseResult(result).instance(); !gone.empty()) {
+                     response.mutable_instance()->ParseFromString(gone);
+                     ShowToCallers(nullptr, response.mutable_instance());
+                   }
                    done(std::move(response));
                  });
 }
@@ -510,7 +521,8 @@ void RegistryService::Edit(const Caller& caller, v1::EditRequest request, Done<v
       return StatusFor(id, ClientError::kInstanceReplaced);
     Instance edited = stored->whole();
     if (ApplyInstanceEdit(request, &edited))
-      plan->steps.push_back({InstanceStep::Kind::kEdit, std::move(edited)});
+      plan->steps.push_back(
+          {.kind = InstanceStep::Kind::kEdit, .instance = std::move(edited), .note = request.note()});
     return absl::OkStatus();
   };
   Change(caller, plan_edit, [this, find, id, done = std::move(done)](const absl::Status& changed) mutable {

@@ -80,8 +80,7 @@ enum class Support { kMissing, kCritical, kStands };
 Support SupportOf(const InstanceRecord& record, const ConsulSessionInstance& wanted) {
   const std::optional<InstanceState> state = StateOfCheck(record, wanted);
   if (!state.has_value()) return Support::kMissing;
-  const bool is_decided = record.draining() || record.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED ||
-                          record.held() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+  const bool is_decided = IsDecidedByHand(record) || record.held() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
   return IsHealthy(is_decided ? ShownState(record) : *state) ? Support::kStands : Support::kCritical;
 }
 

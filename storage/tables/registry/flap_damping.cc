@@ -6,6 +6,7 @@
 #include "common/check.h"
 #include "storage/ports/old_rules.h"
 #include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/service_floor.h"
 #include "storage/tables/registry/ttl_checks.h"
 
 namespace cairn::storage {
@@ -36,10 +37,34 @@ void WriteWindow(const FlapWindow& window, TableTxn* txn) {
   txn->Put(Space::kSystem, window.key, window.record.SerializeAsString(), lease);
 }
 
-// Returns true if the change is to be held.
+// Returns true if the check flaps.
 bool CountFlap(FlapRecord* record) {
   record->set_changes(record->changes() + 1);
   return record->follows_flapping() || record->changes() >= kFlappingChanges;
+}
+
+bool HoldsFailures(const TableTxn& txn) { return txn.level() < Level::kSafeChoices; }
+
+bool CountFlapOfTtl(const InstanceChange& change, std::string_view check, TableTxn* txn) {
+  FlapWindow window = ReadWindow(FlapKeyOf(change.key(), check), txn);
+  const bool flaps = CountFlap(&window.record);
+  WriteWindow(window, txn);
+  return flaps;
+}
+
+// Returns false if no other instance of the service is healthy. `is_healthy` is about this one, as stored.
+bool DelayRecovery(const InstanceChange& change, bool is_healthy, TableTxn* txn) {
+  InstanceName name;
+  CAIRN_CHECK(ParseInstanceKey(change.key(), &name)) << "no key of an instance";
+  if (CountOfService(name, txn).healthy() <= (is_healthy ? 1U : 0U)) return false;
+  SetDelaysRecovery(name, /*delays=*/true, txn);
+  return true;
+}
+
+void DropHeldResult(FlapRecord* record) {
+  record->clear_held_state();
+  record->clear_held_note();
+  record->clear_held_port_closed();
 }
 
 cairn::v1::InstanceState LatestIn(const FlapRecord& record, const CheckRecord& check) {
@@ -89,15 +114,15 @@ bool CountsFlaps(const InstanceChange& change, TableTxn* txn) {
 }
 
 bool CountTtlChange(const InstanceChange& change, std::string_view check, TableTxn* txn) {
-  FlapWindow window = ReadWindow(FlapKeyOf(change.key(), check), txn);
-  const bool flaps = CountFlap(&window.record);
-  WriteWindow(window, txn);
-  return flaps;
+  return CountFlapOfTtl(change, check, txn) && HoldsFailures(*txn);
 }
 
 void CountInstanceTtlChange(InstanceChange* change, TableTxn* txn) {
-  if (!CountTtlChange(*change, kInstanceTtl, txn)) return;
-  change->record().set_expiry_kept_back(!change->record().expiry_kept_back());
+  cairn::internal::InstanceRecord& record = change->record();
+  const bool flaps = CountFlapOfTtl(*change, kInstanceTtl, txn);
+  if (HoldsFailures(*txn)) return record.set_expiry_kept_back(record.expiry_kept_back() != flaps);
+  const bool recovers = !record.expired() && !record.expiry_kept_back();
+  record.set_expiry_kept_back(flaps && recovers && DelayRecovery(*change, /*is_healthy=*/false, txn));
 }
 
 void ShowOrHoldResult(const cairn::internal::CheckResult& result, CheckRecord* check, InstanceChange* change,
@@ -109,14 +134,20 @@ void ShowOrHoldResult(const cairn::internal::CheckResult& result, CheckRecord* c
   }
   change->CountCriticalTime(*check, result.state());
   if (check->state() != cairn::v1::INSTANCE_STATE_STARTING) {
-    const bool is_held = CountFlap(&window.record);
+    bool is_held = CountFlap(&window.record);
+    if (!HoldsFailures(*txn)) {
+      is_held = is_held && IsWorse(check->state(), result.state()) &&
+                DelayRecovery(*change, CountsAsHealthy(change->record()), txn);
+      DropHeldResult(&window.record);
+    }
     if (is_held) {
       window.record.set_held_state(result.state());
       window.record.set_held_note(result.note());
       window.record.set_held_port_closed(result.port_closed());
     }
     WriteWindow(window, txn);
-    if (is_held) return;
+    const bool is_shown = check->state() == result.state() && (check->port_closed() || !result.port_closed());
+    if (is_held || (is_shown && !HoldsFailures(*txn))) return;
   }
   check->set_state(result.state());
   check->set_note(result.note());
@@ -126,6 +157,19 @@ void ShowOrHoldResult(const cairn::internal::CheckResult& result, CheckRecord* c
 
 cairn::v1::InstanceState LatestResult(const InstanceChange& change, const CheckRecord& check, TableTxn* txn) {
   return LatestIn(ReadWindow(FlapKeyOf(change.key(), check.id()), txn).record, check);
+}
+
+void ShowDelayedRecoveries(std::string instance_prefix, TableTxn* txn) {
+  instance_prefix[0] = kFlapTable;
+  txn->ChangeEach(Space::kSystem, instance_prefix, [txn](const std::string& flap_key) {
+    FlapWindow window = ReadWindow(flap_key, txn);
+    if (!window.record.follows_flapping() && window.record.changes() < kFlappingChanges) return;
+    InstanceChange change(InstanceKeyOfCheck(flap_key), txn);
+    if (!ShowHeldChange(window, &change.record())) return;
+    change.Put();
+    DropHeldResult(&window.record);
+    WriteWindow(window, txn);
+  });
 }
 
 void EndFlapWindow(const std::string& flap_key, TableTxn* txn) {

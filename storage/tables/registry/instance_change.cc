@@ -6,6 +6,7 @@
 #include "common/check.h"
 #include "storage/tables/registry/flap_damping.h"
 #include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/overrides.h"
 #include "storage/tables/registry/service_floor.h"
 
 namespace cairn::storage {
@@ -14,9 +15,7 @@ using cairn::internal::InstanceRecord;
 
 namespace {
 
-Owned AsOwned(const InstanceRecord& record) {
-  return {record.owner(), HoldingsOfInstance(record.spec().size(), record.checks_size())};
-}
+Owned AsOwned(const InstanceRecord& record) { return {record.owner(), HoldingsOfInstance(record)}; }
 
 }  // namespace
 
@@ -24,6 +23,11 @@ Holdings HoldingsOfInstance(size_t spec_bytes, int checks) {
   constexpr size_t kMemoryOfInstance = 2 << 10;
   const size_t bytes = kMemoryOfInstance + spec_bytes + kPutOverhead * static_cast<size_t>(checks);
   return {.instances = 1, .checks = checks, .bytes = static_cast<int64_t>(bytes)};
+}
+
+Holdings HoldingsOfInstance(const InstanceRecord& record) {
+  return HoldingsOfInstance(record.spec().size() + record.overrides().edited_fields().size(),
+                            record.checks_size());
 }
 
 InstanceRecord ParseInstanceRecord(const TableValue& value) {
@@ -52,6 +56,7 @@ ClientError InstanceChange::CheckUnchanged(int64_t generation) const {
 }
 
 void InstanceChange::Put() {
+  UpdateOverrides(&record_);
   const InstanceRecord* before = found_ ? &before_ : nullptr;
   std::optional<ServiceFloor> floor;
   if (ServiceFloor::Concerns(before, record_)) floor.emplace(key_, txn_).Replace(before, &record_);
@@ -94,6 +99,7 @@ void InstanceChange::Remove() {
   txn_->Delete(Space::kSystem, key_);
   floor.Finish();
   CountChange(AsOwned(before_), {}, txn_);
+  RememberDecisions(key_, record_, txn_);
 }
 
 void InstanceChange::EndQuiet() {

@@ -20,6 +20,7 @@ namespace cairn::storage {
 cairn::internal::InstanceRecord ParseInstanceRecord(const TableValue& value);
 
 Holdings HoldingsOfInstance(size_t spec_bytes, int checks);
+Holdings HoldingsOfInstance(const cairn::internal::InstanceRecord& record);
 
 class InstanceChange {
  public:

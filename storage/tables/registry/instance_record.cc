@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/utf8.h"
+
 namespace cairn::storage {
 
 namespace {
@@ -28,6 +30,25 @@ int Badness(InstanceState state) {
     default:
       return 3;
   }
+}
+
+void AddDecisions(const cairn::internal::InstanceRecord& record, cairn::v1::Instance* instance) {
+  using Decision = cairn::v1::InstanceDecision;
+  constexpr const char* kSetTo[] = {"set to starting", "set to passing", "set to warning", "set to critical"};
+  const auto add = [instance](Decision::Kind kind, const char* summary,
+                              const cairn::internal::Override& details) {
+    Decision& decision = *instance->add_decisions();
+    decision.set_kind(kind);
+    decision.set_summary(summary);
+    decision.set_author(RepairedLine(details.author(), details.author().size()));
+    decision.set_reason(details.reason());
+  };
+  const cairn::internal::InstanceOverrides all = OverridesOf(record);
+  if (all.has_drain()) add(Decision::KIND_DRAIN, "drained", all.drain());
+  if (all.has_maintenance()) add(Decision::KIND_MAINTENANCE, "in maintenance", all.maintenance());
+  if (all.has_state())
+    add(Decision::KIND_STATE, kSetTo[std::clamp<int>(record.set_state(), 1, 4) - 1], all.state());
+  if (all.has_edit()) add(Decision::KIND_EDIT, "edited", all.edit());
 }
 }  // namespace
 
@@ -144,9 +165,32 @@ InstanceState TrueState(const InstanceRecord& record) {
   return worst;
 }
 
+bool IsWorse(InstanceState a, InstanceState b) { return Badness(a) > Badness(b); }
+
+InstanceState SetStateOf(const InstanceRecord& record) {
+  return record.overrides().has_maintenance() ? cairn::v1::INSTANCE_STATE_CRITICAL : record.set_state();
+}
+
+bool IsDecidedByHand(const InstanceRecord& record) {
+  return record.draining() || SetStateOf(record) != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+}
+
+bool HasOldDecision(const InstanceRecord& record) {
+  return (record.draining() && !record.overrides().has_drain()) ||
+         (record.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED && !record.overrides().has_state());
+}
+
+cairn::internal::InstanceOverrides OverridesOf(const InstanceRecord& record) {
+  cairn::internal::InstanceOverrides all = record.overrides();
+  if (record.draining() && !all.has_drain()) all.mutable_drain()->set_reason(record.note());
+  if (record.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED && !all.has_state())
+    all.mutable_state()->set_reason(record.note());
+  return all;
+}
+
 InstanceState ShownState(const InstanceRecord& record) {
   if (record.draining()) return cairn::v1::INSTANCE_STATE_DRAINING;
-  if (record.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED) return record.set_state();
+  if (IsDecidedByHand(record)) return SetStateOf(record);
   if (record.held() != cairn::v1::INSTANCE_STATE_UNSPECIFIED) return record.held();
   return TrueState(record);
 }
@@ -159,10 +203,11 @@ std::string EncodeInstance(const InstanceRecord& record, Revision mod_revision) 
   decided.set_generation(record.generation());
   decided.set_create_revision(record.create_revision());
   decided.set_mod_revision(mod_revision.value());
-  decided.set_set_state(record.set_state());
+  decided.set_set_state(SetStateOf(record));
   decided.set_draining(record.draining());
   decided.set_expired(record.expired());
-  decided.set_note(record.note());
+  if (record.has_overrides() || HasOldDecision(record)) AddDecisions(record, &decided);
+  decided.set_note(IsDecidedByHand(record) ? decided.decisions(0).reason() : record.note());
   for (const CheckRecord& check : record.checks()) {
     cairn::v1::CheckStatus* status = decided.add_check_status();
     status->set_id(check.id());

@@ -22,6 +22,7 @@ inline constexpr char kFlapTable = 'F';
 inline constexpr char kCriticalTable = 'X';
 inline constexpr char kTtlCheckTable = 'T';
 inline constexpr char kLastResortTable = 'L';
+inline constexpr char kRemovedTable = 'D';
 
 // The parts of a key. None of them is empty or holds a zero byte.
 struct InstanceName {
@@ -73,11 +74,22 @@ cairn::v1::InstanceState TtlState(const cairn::internal::InstanceRecord& record)
 // STARTING, CRITICAL.
 cairn::v1::InstanceState TrueState(const cairn::internal::InstanceRecord& record);
 
+// True if `a` is worse than `b` in that order.
+bool IsWorse(cairn::v1::InstanceState a, cairn::v1::InstanceState b);
+
+// CRITICAL during a maintenance, or else the state that was set by hand, if there is one.
+cairn::v1::InstanceState SetStateOf(const cairn::internal::InstanceRecord& record);
+bool IsDecidedByHand(const cairn::internal::InstanceRecord& record);
+// True if a drain or a state is from below level 15. The record's note is then its reason.
+bool HasOldDecision(const cairn::internal::InstanceRecord& record);
+// The details of all decisions, including those.
+cairn::internal::InstanceOverrides OverridesOf(const cairn::internal::InstanceRecord& record);
+
 // Draining stands above what was set by hand, that above what it is held in, and that above TrueState.
 cairn::v1::InstanceState ShownState(const cairn::internal::InstanceRecord& record);
 
-// The serialized cairn.v1.Instance that everybody is shown: what the owner said, then what the registry says
-// (messages of protobuf may be concatenated; the later value of a field counts).
+// The serialized cairn.v1.Instance: what the owner said, then what the registry says (messages of protobuf
+// may be concatenated; the later value of a field counts). The catalog adds an edit and the host's state.
 std::string EncodeInstance(const cairn::internal::InstanceRecord& record, Revision mod_revision);
 
 // Returns the check with this id in a list of CheckRecords, or null.

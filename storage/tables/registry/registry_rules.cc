@@ -13,7 +13,9 @@
 #include "storage/tables/registry/instance_change.h"
 #include "storage/tables/registry/instance_record.h"
 #include "storage/tables/registry/last_resort.h"
+#include "storage/tables/registry/overrides.h"
 #include "storage/tables/registry/quiet_time.h"
+#include "storage/tables/registry/returns.h"
 #include "storage/tables/registry/service_floor.h"
 #include "storage/tables/registry/ttl_checks.h"
 
@@ -97,11 +99,8 @@ ClientError Register(const cairn::internal::InstanceRegistration& command, std::
   const InstanceRecord before = had_run_out ? record : InstanceRecord();
   record.set_expired(false);
   record.set_expiry_kept_back(false);
-  // It was the former life that was to end, unless this is a change of it, which names it. What was set by
-  // hand stays until it is cleared, with its reason.
-  if (!command.if_unchanged()) record.set_draining(false);
-  const bool is_decided = record.draining() || record.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
-  if (!is_decided) record.clear_note();
+  change.found() ? EndDecisions(command, &record) : RecallDecisions(change.key(), &record, txn);
+  if (!HasOldDecision(record)) record.clear_note();
   record.set_put_off_s(0);
   const bool same_checks = ReplaceChecks(command, &change, txn);
   change.PutWithLease(command.ttl_s());
@@ -115,53 +114,53 @@ ClientError Register(const cairn::internal::InstanceRegistration& command, std::
   return ClientError::kOk;
 }
 
+// As in Consul, a maintenance ends with the service.
+void EndMaintenance(InstanceRecord* record) {
+  if (record->has_overrides()) record->mutable_overrides()->clear_maintenance();
+}
+
 ClientError Deregister(const cairn::internal::InstanceRemoval& command, TableTxn* txn,
                        RegistryResult* result) {
   InstanceChange change(RecordKey(command.key()), txn);
   const ClientError error = change.Check(command.key().generation());
   if (error != ClientError::kOk) return error;
+  if (command.origin() == internal::ORIGIN_CONSUL) EndMaintenance(&change.record());
   change.Delete();
   if (result != nullptr) result->set_generation(change.record().generation());
   return ClientError::kOk;
 }
 
-ClientError Drain(const cairn::internal::InstanceDrain& command, TableTxn* txn, RegistryResult* result) {
+ClientError Drain(const cairn::internal::InstanceDrain& command, std::string_view user, TableTxn* txn,
+                  RegistryResult* result) {
   InstanceChange change(RecordKey(command.key()), txn);
   const ClientError error = change.Check(command.key().generation());
   if (error != ClientError::kOk) return error;
-  InstanceRecord& record = change.record();
-  if (record.draining() == command.cancel() || (!command.cancel() && record.note() != command.note())) {
-    record.set_draining(!command.cancel());
-    record.set_note(command.note());
-    change.Put();
-  }
+  if (Decide(command, user, &change.record())) change.Put();
   change.Describe(result);
   return ClientError::kOk;
 }
 
-ClientError SetStatus(const cairn::internal::InstanceStatus& command, TableTxn* txn, RegistryResult* result) {
+ClientError SetStatus(const cairn::internal::InstanceStatus& command, std::string_view user, TableTxn* txn,
+                      RegistryResult* result) {
   if (!IsOwnStateOrNone(command.state())) return ClientError::kInstanceInvalid;
   InstanceChange change(RecordKey(command.key()), txn);
   const ClientError error = change.Check(command.key().generation());
-  if (error != ClientError::kOk) return error;
-  InstanceRecord& record = change.record();
-  const bool clear = command.state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED;
-  if (record.set_state() != command.state() || (!clear && record.note() != command.note())) {
-    record.set_set_state(command.state());
-    record.set_note(command.note());
-    change.Put();
-  }
+  const bool forgets = command.origin() == internal::ORIGIN_CAIRN &&
+                       command.state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED &&
+                       error != ClientError::kInstanceReplaced && ForgetDecisions(change.key(), txn);
+  if (error != ClientError::kOk) return forgets ? ClientError::kOk : error;
+  if (Decide(command, user, &change.record())) change.Put();
   change.Describe(result);
   return ClientError::kOk;
 }
 
-ClientError EditSpec(const cairn::internal::InstanceEdit& command, TableTxn* txn, RegistryResult* result) {
+ClientError EditSpec(const cairn::internal::InstanceEdit& command, std::string_view user, TableTxn* txn,
+                     RegistryResult* result) {
   InstanceChange change(RecordKey(command.key()), txn);
   const ClientError error = change.Check(command.key().generation());
   if (error != ClientError::kOk) return error;
   if (change.mod_revision().value() != command.mod_revision()) return ClientError::kInstanceReplaced;
-  change.record().set_spec(command.spec());
-  change.Put();
+  if (Decide(command, user, &change.record())) change.Put();
   change.Describe(result);
   return ClientError::kOk;
 }
@@ -177,9 +176,7 @@ ClientError Report(const cairn::internal::InstanceReport& command, TableTxn* txn
       command.state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED && command.state() != record.reported();
   if (other_state) {
     record.set_reported(command.state());
-    // While something stands above, the note is the reason of that.
-    const bool overruled = record.draining() || record.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
-    if (!overruled) record.set_note(command.note());
+    if (!HasOldDecision(record)) record.set_note(command.note());
   }
   if (record.expired()) {
     record.set_expired(false);
@@ -228,10 +225,72 @@ void EndCriticalTime(const std::string& critical_key, TableTxn* txn) {
   }
   if (more == 0) {
     txn->Delete(Space::kSystem, critical_key);
+    EndMaintenance(&change.record());
     return change.Delete();
   }
   critical.set_put_off_s(critical.put_off_s() + more);
   txn->Put(Space::kSystem, critical_key, critical.SerializeAsString(), txn->GrantLease(more));
+}
+
+ClientError ApplyToInstance(const RegistryCommand& command, const InstanceKey& key, std::string_view user,
+                            TableTxn* txn, RegistryResult* result) {
+  switch (command.change_case()) {
+    case RegistryCommand::kRegister:
+      return Register(command.register_(), user, txn, result);
+    case RegistryCommand::kDeregister:
+      return Deregister(command.deregister(), txn, result);
+    case RegistryCommand::kDrain:
+      return Drain(command.drain(), user, txn, result);
+    case RegistryCommand::kSetStatus:
+      return SetStatus(command.set_status(), user, txn, result);
+    case RegistryCommand::kEdit:
+      return EditSpec(command.edit(), user, txn, result);
+    case RegistryCommand::kReport:
+      return Report(command.report(), txn, result);
+    case RegistryCommand::kCheckResult:
+      return ApplyCheckResult(command.check_result(), txn);
+    case RegistryCommand::kExpectFailures:
+      ServiceFloor(RecordKey(key), txn)
+          .Expect(internal::ServiceCount::FAILURES, command.expect_failures().seconds());
+      break;
+    case RegistryCommand::kAddressTaken:
+      return EndLastResort(key, txn);
+    case RegistryCommand::kHealthPlan:
+    case RegistryCommand::kSteps:
+    case RegistryCommand::CHANGE_NOT_SET:
+      break;
+  }
+  return ClientError::kOk;
+}
+
+void ExpireRecord(const std::string& key, TableTxn* txn) {
+  if (key[0] == kRemovedTable) return ExpireDecisions(key, txn);
+  if (key[0] == kQuietTable) return EndQuietTime(key, txn);
+  if (key[0] == kFlapTable) return EndFlapWindow(key, txn);
+  if (key[0] == kLastResortTable) return ExpireFailure(key, txn);
+  if (key[0] == kServiceCountTable) return ServiceFloor::EndSlowRelease(key, txn);
+  if (key[0] == kCriticalTable) return EndCriticalTime(key, txn);
+  if (key[0] == kTtlCheckTable) return ExpireTtlCheck(key, txn);
+  InstanceChange change(key, txn);
+  CAIRN_CHECK(change.found()) << "a lease holds a record that is not there";
+  InstanceRecord& record = change.record();
+  if (!record.expired()) {
+    record.set_expired(true);
+    if (CountsFlaps(change, txn)) {
+      CountInstanceTtlChange(&change, txn);
+    } else {
+      KeepExpiryBack(&change, txn);
+    }
+    change.PutAfterExpiry(record.remove_after_s());
+    return;
+  }
+  const uint32_t more = PutOff(key, record.remove_after_s(), record.put_off_s(), txn);
+  if (more == 0) {
+    change.DeleteAfterExpiry();
+    return;
+  }
+  record.set_put_off_s(record.put_off_s() + more);
+  change.PutAfterExpiry(more);
 }
 
 ClientError ApplySteps(const cairn::internal::RegistrySteps& command, std::string_view user, TableTxn* txn) {
@@ -289,81 +348,20 @@ ClientError ApplyRegistryCommand(const RegistryCommand& command, TableTxn* txn, 
   const InstanceKey* key = InstanceNamedBy(command);
   CAIRN_CHECK(key != nullptr) << "a command of the registry is of an unknown kind";
   if (!HasNames(*key)) return ClientError::kInstanceInvalid;
-  switch (command.change_case()) {
-    case RegistryCommand::kRegister:
-      return Register(command.register_(), user, txn, result);
-    case RegistryCommand::kDeregister:
-      return Deregister(command.deregister(), txn, result);
-    case RegistryCommand::kDrain:
-      return Drain(command.drain(), txn, result);
-    case RegistryCommand::kSetStatus:
-      return SetStatus(command.set_status(), txn, result);
-    case RegistryCommand::kEdit:
-      return EditSpec(command.edit(), txn, result);
-    case RegistryCommand::kReport:
-      return Report(command.report(), txn, result);
-    case RegistryCommand::kCheckResult:
-      return ApplyCheckResult(command.check_result(), txn);
-    case RegistryCommand::kExpectFailures:
-      ServiceFloor(RecordKey(*key), txn)
-          .Expect(internal::ServiceCount::FAILURES, command.expect_failures().seconds());
-      break;
-    case RegistryCommand::kAddressTaken:
-      return EndLastResort(*key, txn);
-    case RegistryCommand::kHealthPlan:
-    case RegistryCommand::kSteps:
-    case RegistryCommand::CHANGE_NOT_SET:
-      break;
-  }
-  return ClientError::kOk;
+  const ClientError error = ApplyToInstance(command, *key, user, txn, result);
+  const bool is_of_drain =
+      command.has_drain() || command.register_().relation() == internal::RELATION_REPEATS;
+  if (error == ClientError::kOk)
+    ReturnNeededInstances({key->namespace_(), key->service(), key->id()}, is_of_drain, txn);
+  return error;
 }
 
 void ExpireInstances(std::span<const std::string> keys, TableTxn* txn) {
   for (const std::string& key : keys) {
-    if (key[0] == kQuietTable) {
-      EndQuietTime(key, txn);
-      continue;
-    }
-    if (key[0] == kFlapTable) {
-      EndFlapWindow(key, txn);
-      continue;
-    }
-    if (key[0] == kLastResortTable) {
-      ExpireFailure(key, txn);
-      continue;
-    }
-    if (key[0] == kServiceCountTable) {
-      ServiceFloor::EndSlowRelease(key, txn);
-      continue;
-    }
-    if (key[0] == kCriticalTable) {
-      EndCriticalTime(key, txn);
-      continue;
-    }
-    if (key[0] == kTtlCheckTable) {
-      ExpireTtlCheck(key, txn);
-      continue;
-    }
-    InstanceChange change(key, txn);
-    CAIRN_CHECK(change.found()) << "a lease holds a record that is not there";
-    InstanceRecord& record = change.record();
-    if (!record.expired()) {
-      record.set_expired(true);
-      if (CountsFlaps(change, txn)) {
-        CountInstanceTtlChange(&change, txn);
-      } else {
-        KeepExpiryBack(&change, txn);
-      }
-      change.PutAfterExpiry(record.remove_after_s());
-      continue;
-    }
-    const uint32_t more = PutOff(key, record.remove_after_s(), record.put_off_s(), txn);
-    if (more == 0) {
-      change.DeleteAfterExpiry();
-      continue;
-    }
-    record.set_put_off_s(record.put_off_s() + more);
-    change.PutAfterExpiry(more);
+    ExpireRecord(key, txn);
+    const std::string instance_key = InstanceKeyOfLeased(key);
+    if (InstanceName name; ParseInstanceKey(instance_key, &name))
+      ReturnNeededInstances(name, /*is_of_drain=*/false, txn);
   }
 }
 
@@ -379,7 +377,7 @@ void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit) {
 
 // Only registrations and edits take space. A member with a full disk must still drain and remove instances.
 uint64_t SpaceCost(const internal::RegistryCommand& command) {
-  if (command.has_edit()) return kPutOverhead + command.edit().spec().size();
+  if (command.has_edit()) return kPutOverhead + command.edit().spec().size() + command.edit().fields().size();
   uint64_t of_steps = 0;
   for (const RegistryCommand& step : command.steps().steps()) of_steps += SpaceCost(step);
   if (!command.has_register_()) return of_steps;

@@ -30,12 +30,12 @@ constexpr cairn::v1::InstanceState kNone = cairn::v1::INSTANCE_STATE_UNSPECIFIED
 // Somebody who was taken out by hand is not missed, nor is who has not begun.
 bool IsCounted(const InstanceRecord& record) {
   if (record.draining()) return false;
-  return record.set_state() == kNone ? TrueState(record) != cairn::v1::INSTANCE_STATE_STARTING
-                                     : IsHealthy(record.set_state());
+  return SetStateOf(record) == kNone ? TrueState(record) != cairn::v1::INSTANCE_STATE_STARTING
+                                     : IsHealthy(SetStateOf(record));
 }
 
 bool IsTrulyHealthy(const InstanceRecord& record) {
-  return record.set_state() == kNone ? IsHealthy(TrueState(record)) : IsHealthy(record.set_state());
+  return SetStateOf(record) == kNone ? IsHealthy(TrueState(record)) : IsHealthy(SetStateOf(record));
 }
 
 // True if a TTL or a check has failed, and neither the owner nor an operator has taken the instance out.
@@ -59,10 +59,6 @@ uint32_t LongestTtlS(const InstanceRecord& record) {
   uint32_t ttl_s = record.ttl_s();
   for (const cairn::internal::CheckRecord& check : record.checks()) ttl_s = std::max(ttl_s, check.ttl_s());
   return ttl_s;
-}
-
-bool IsDecidedByHand(const InstanceRecord& record) {
-  return record.draining() || record.set_state() != kNone;
 }
 
 using KeyedInstances = std::vector<std::pair<std::string, InstanceRecord>>;
@@ -94,15 +90,46 @@ void Add(const InstanceRecord& record, uint32_t by, ServiceCount* count) {
     count->set_instances(count->instances() + by);
     if (IsTrulyHealthy(record)) count->set_healthy(count->healthy() + by);
   }
+  if (IsOutByRepeatedDrain(record)) count->set_repeated_drains(count->repeated_drains() + by);
   if (record.held() != kNone) count->set_held(count->held() + by);
 }
 
 bool Equal(const ServiceCount& a, const ServiceCount& b) {
   return a.instances() == b.instances() && a.healthy() == b.healthy() && a.held() == b.held() &&
-         a.expects() == b.expects();
+         a.expects() == b.expects() && a.repeated_drains() == b.repeated_drains();
 }
 
 }  // namespace
+
+ServiceCount CountOfService(const InstanceName& instance, TableTxn* txn, bool may_scan) {
+  ServiceCount count;
+  if (const auto stored =
+          txn->Get(Space::kSystem, ServiceCountKeyOf(instance.name_space, instance.service))) {
+    CAIRN_CHECK(count.ParseFromString(*stored->bytes)) << "a stored count does not parse";
+  } else if (may_scan) {
+    txn->Visit(Space::kSystem, InstancePrefix(instance.name_space, instance.service),
+               [&count](std::string_view, const TableValue& value) {
+                 Add(ParseInstanceRecord(value), 1, &count);
+                 return true;
+               });
+  }
+  return count;
+}
+
+void SetDelaysRecovery(const InstanceName& instance, bool delays, TableTxn* txn) {
+  ServiceCount count = CountOfService(instance, txn);
+  if (count.delays_recovery() == delays) return;
+  count.set_delays_recovery(delays);
+  const std::string key = ServiceCountKeyOf(instance.name_space, instance.service);
+  const std::optional<TableValue> stored = txn->Get(Space::kSystem, key);
+  txn->Put(Space::kSystem, key, count.SerializeAsString(), stored.has_value() ? stored->lease : 0);
+}
+
+bool CountsAsHealthy(const InstanceRecord& record) { return IsCounted(record) && IsTrulyHealthy(record); }
+
+bool IsOutByRepeatedDrain(const InstanceRecord& record) {
+  return record.overrides().drain().was_repeated() && IsTrulyHealthy(record);
+}
 
 bool ServiceFloor::Concerns(const InstanceRecord* before, const InstanceRecord& after) {
   ServiceCount was;
@@ -174,13 +201,7 @@ void ServiceFloor::Expect(ServiceCount::Expected expected, uint32_t seconds) {
 }
 
 ServiceCount ServiceFloor::Count() const {
-  ServiceCount count;
-  txn_->Visit(Space::kSystem, InstancePrefix(name_space_, service_),
-              [&count](std::string_view, const TableValue& value) {
-                Add(ParseInstanceRecord(value), 1, &count);
-                return true;
-              });
-  return count;
+  return CountOfService({name_space_, service_, {}}, txn_, /*may_scan=*/true);
 }
 
 bool ServiceFloor::HasInstances() const {

@@ -35,8 +35,19 @@
 
 #include "proto/internal/registry.pb.h"
 #include "storage/ports/tables.h"
+#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::storage {
+
+// If the instance's service has no stored count, all is 0, unless `may_scan` allows reading all its
+// instances.
+cairn::internal::ServiceCount CountOfService(const InstanceName& instance, TableTxn* txn,
+                                             bool may_scan = false);
+// The service must be counted, and have no ServiceFloor at present.
+void SetDelaysRecovery(const InstanceName& instance, bool delays, TableTxn* txn);
+// True if the instance is among ServiceCount.healthy, or among ServiceCount.repeated_drains.
+bool CountsAsHealthy(const cairn::internal::InstanceRecord& record);
+bool IsOutByRepeatedDrain(const cairn::internal::InstanceRecord& record);
 
 class ServiceFloor {
  public:

@@ -18,15 +18,14 @@ Holdings AddedBy(const internal::RegistryCommand& command, FindRecord find) {
   for (const internal::RegistryCommand& step : command.steps().steps()) added = added + AddedBy(step, find);
   if (!command.has_register_() && !command.has_edit()) return added;
   const internal::InstanceKey& key = *InstanceNamedBy(command);
-  Holdings before;
-  if (const auto stored = find(InstanceKeyOf({key.namespace_(), key.service(), key.id()}))) {
-    const internal::InstanceRecord record = ParseInstanceRecord(*stored);
-    before = HoldingsOfInstance(record.spec().size(), record.checks_size());
-  }
+  const std::optional<TableValue> stored = find(InstanceKeyOf({key.namespace_(), key.service(), key.id()}));
+  const internal::InstanceRecord record = stored ? ParseInstanceRecord(*stored) : internal::InstanceRecord();
+  const Holdings before = stored ? HoldingsOfInstance(record) : Holdings();
   if (command.has_register_())
     return HoldingsOfInstance(command.register_().spec().size(), command.register_().checks_size()) - before;
-  if (before.instances == 0) return {};
-  return HoldingsOfInstance(command.edit().spec().size(), static_cast<int>(before.checks)) - before;
+  if (!stored) return {};
+  const std::string& spec = command.edit().spec().empty() ? record.spec() : command.edit().spec();
+  return HoldingsOfInstance(spec.size() + command.edit().fields().size(), record.checks_size()) - before;
 }
 
 bool OnlyRemoves(const internal::RegistryCommand& command) {
@@ -63,7 +62,7 @@ extern const TableRules kRegistryRules = {
     .field = internal::Command::kRegistry,
     .parse = ParsedRegistryCommand::Parse<ParsedRegistryCommand>,
     .leased_tables = {kInstanceTable, kQuietTable, kFlapTable, kCriticalTable, kTtlCheckTable,
-                      kLastResortTable, kServiceCountTable},
+                      kLastResortTable, kServiceCountTable, kRemovedTable},
     .expire = ExpireInstances,
     .rewritten_by_expiry = InstanceKeyOfLeased,
     .has_heartbeats = HasHeartbeats,

@@ -1,8 +1,8 @@
 // Checks that the instance's owner reports, each with a time to live of its own: an empty record attached to
 // a lease, which every heartbeat that names the check renews.
 //
-// What the owner says of one is shown at once, and so is that its TTL has run out, unless the TTL flaps
-// (flap_damping.h, and health_rules.h below feature level 3). Whether it has run out is to be seen from the
+// What the owner says of one is shown at once, and so is that its TTL has run out. Below level 15,
+// that waits if the TTL flaps (flap_damping.h). Whether it has run out is to be seen from the
 // record alone: it has a TTL and no lease then.
 //
 // Thread safety: none; the store's thread, while it applies.

@@ -180,7 +180,8 @@ def test_top_counts_each_protocol_and_forgets_ended_watches(server, cli):
         cluster.root.KV.Put(key=b"large", value=bytes(100_000))
         session = stack.enter_context(cluster.session(source="127.0.0.3"))
         session.pipeline([zk.exists(f"/{number}", watch=True) for number in range(3)])
-        waits = {4: "/v1/kv/a?index=999999", 5: "/v2/keys/a?wait=true", 6: "/v1/health/service/a?index=999999"}
+        index = cluster.root.KV.Put(key=b"a").header.revision
+        waits = {4: f"/v1/kv/a?index={index}", 5: "/v2/keys/a?wait=true", 6: f"/v1/health/service/a?index={index}"}
         for source, target in waits.items():
             stack.enter_context(contextlib.closing(send_http(member.endpoint, "GET", target, source=source)))
         stream = cluster.root.Watch.Watch.stream(create_request={"key": b"a"})

@@ -203,7 +203,7 @@ def test_the_ceilings_bound_waiting_requests_and_connections(server):
     flags = ["--max-connections=20", "--max-waiting-requests=4"]
     with zk.ZooKeeperCluster(server, flags=flags) as cluster, contextlib.ExitStack() as stack:
         member = cluster.members[0]
-        target = "/v1/kv/a?index=999999&wait=50s"
+        target = f"/v1/kv/a?index={cluster.root.KV.Put(key=b'a').header.revision}&wait=50s"
         for source in range(2, 6):
             stack.enter_context(contextlib.closing(send_http(member.ports["consul"], "GET", target, source=source)))
 

@@ -51,9 +51,11 @@ def test_consuls_reads_of_a_lock_fail_before_a_rival_wins(relayed, place):
         answer = holder.ask("GET", path)
         assert answer.status == 500 and "No cluster leader" in answer.text
     assert wait_until(lambda: rival.get(f"kv/{lock}"), WAIT_SECONDS, "a leader")[0]["Session"] == session
-    # Stale reads and keys without a lock stay available.
+    assert holder.ask("GET", "kv/setting").status == 500
+    # Stale reads and lookups of services stay available.
     assert holder.get(f"kv/{lock}?stale")[0]["Session"] == session
-    assert holder.get("kv/setting?raw") == 1
+    assert holder.get("kv/setting?raw&stale") == 1
+    assert holder.get("health/service/web") == []
 
 
 def test_a_holders_retries_fail_in_time_with_a_long_election_timeout(server):

@@ -361,7 +361,7 @@ STATES = [
     ),
     Row(
         "Critical, set by hand",
-        "set_state",
+        "set_state decisions",
         {
             NATIVE: "POST /v1/registry/set-status",
             CONSUL: "PUT agent/service/maintenance/ID?enable=true",

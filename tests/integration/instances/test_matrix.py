@@ -9,7 +9,6 @@ import ways_out
 from harness import Api, wait_until
 from harness import zookeeper as zk
 from harness.agent import Agent
-from harness.cluster import free_port
 from harness.gossip import Pool
 from instance_rows import AGENT, AS_NATIVE, GOSSIP, LEFT_OUT, ONLY_SRV, PORT, ROWS, STATES, WAYS_IN, Row
 
@@ -58,19 +57,9 @@ CASES = [Case(row, way) for row in ROWS for way in IN if IN[way].column in row.w
 each_case = pytest.mark.parametrize("case", CASES, ids=lambda case: f"{case.row.title} by {case.way}")
 
 
-class EveryApi(zk.ZooKeeperCluster):
-    def _describe(self, count, flags):
-        members = super()._describe(count, [*flags, "--zookeeper-services-path=/services"])
-        for member in members:
-            member.dns_port = free_port()
-            member.set_flags(listen_dns_urls=f"dns://127.0.0.1:{member.dns_port}")
-        return members
-
-
 @pytest.fixture(scope="module")
-def cluster(server):
-    with EveryApi(server) as running:
-        yield running
+def cluster(every_api):
+    return every_api
 
 
 def subject_of(cluster, case):

@@ -106,7 +106,7 @@ def test_consul_sees_an_edit_and_checks_keep_their_headers(cluster, registry):
     assert answer.instance.checks[0].http.redacted
     assert "planted" not in str(answer)
     after = service()
-    assert (after["Weights"]["Passing"], after["Meta"]) == (7, {"canary": "yes"})
+    assert (after["Weights"]["Passing"], after["Meta"]) == (7, {"canary": "yes", "weight": "7"})
     assert after["ContentHash"] != before["ContentHash"]
 
 

@@ -108,8 +108,8 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
   storage::Revision NodesOfServiceChangedAt(RegistryScope service);
 
   const ConsulOptionsPtr options_;
-  const std::shared_ptr<BlockingQueries> blocking_ = std::make_shared<BlockingQueries>(
-      BlockingQueries{*options_->loop, options_->age, options_->max_blocking});
+  const std::shared_ptr<BlockingQueries> blocking_ = std::make_shared<BlockingQueries>(BlockingQueries{
+      *options_->loop, *options_->registry, options_->revision, options_->age, options_->max_blocking});
   AnswerCache answers_;
   std::map<ComposingKey, Composing> composing_;
   std::deque<Due> due_;

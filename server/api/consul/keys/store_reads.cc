@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/errors.h"
-#include "proto/internal/consul.pb.h"
 
 namespace cairn::server {
 
@@ -18,11 +17,6 @@ constexpr absl::Duration kLeastWaitForOtherKeys = absl::Milliseconds(500);
 // The loop writes an answer of this size in a few milliseconds.
 constexpr size_t kRowsOnLoop = 1'000;
 constexpr size_t kRowBytesOnLoop = 1 << 20;
-
-bool IsMarkOfHeldKey(const storage::TableValue& value) {
-  internal::ConsulKeyMark mark;
-  return value.bytes != nullptr && mark.ParseFromString(*value.bytes) && !mark.session().empty();
-}
 }  // namespace
 
 struct StoreReads::Read {
@@ -35,12 +29,6 @@ struct StoreReads::Read {
         all.push_back({scope.single ? kRead : kReadPrefix, scope.prefix});
     }
     return all;
-  }
-
-  // True if only a quorum may give this answer.
-  bool NeedsQuorum(const ConsulFound& found) const {
-    if (query.stale) return false;
-    return query.consistent || scopes.front().space != storage::Space::kEtcd || found.shows_lock;
   }
 
   HttpRequest request;
@@ -75,7 +63,6 @@ class StoreReads::Held final : public BlockingQuery {
     if (!is_waiting()) return;
     const absl::StatusOr<ConsulFound>& found = answered.found;
     if (!IsAnsweredBy(found)) {
-      if (read_->NeedsQuorum(*found)) RequireQuorum();
       if (found->any_key_index && pause_ == nullptr) WaitForOtherKeys();
       if (std::exchange(again_, false)) Look();
       return;
@@ -97,7 +84,7 @@ class StoreReads::Held final : public BlockingQuery {
   void Watch() override {
     // Before the first look, so that no change is missed.
     wait_ = reads_->waits_.Add(read_->scopes, WhileWaiting([this] { Look(); }));
-    if (read_->NeedsQuorum(ConsulFound())) RequireQuorum();
+    if (!read_->query.stale) RequireQuorum();
     Look();
   }
 
@@ -141,8 +128,9 @@ StoreReads::StoreReads(const ConsulStoreOptions& options)
     : options_(options),
       waits_(options.kernel->loop()),
       blocking_(std::make_shared<BlockingQueries>(
-          BlockingQueries{options.kernel->loop(), std::bind_front(&Kernel::StateAgeBound, options.kernel),
-                          options.max_blocking})) {
+          BlockingQueries{options.kernel->loop(), *options.registry,
+                          [kernel = options.kernel] { return kernel->store_status().revision(); },
+                          std::bind_front(&Kernel::StateAgeBound, options.kernel), options.max_blocking})) {
   options_.kernel->AddSystemListener(options_.listener, this);
 }
 
@@ -263,31 +251,7 @@ void StoreReads::TellSome(const std::shared_ptr<Answered>& answered) {
 }
 
 void StoreReads::Look(const Caller& caller, const std::shared_ptr<Read>& read, Done done) {
-  const auto self = shared_from_this();
   if (read->query.stale) return Find(caller, read->scopes, /*stale=*/true, std::move(done));
-  if (read->NeedsQuorum(ConsulFound())) return LookWithQuorum(caller, read, std::move(done));
-  if (options_.leader_is_lost()) {
-    return Find(caller, read->scopes, /*stale=*/true,
-                [self, caller, read, done = std::move(done)](absl::StatusOr<ConsulFound> local) mutable {
-                  if (!local.ok() || !read->NeedsQuorum(*local)) return done(std::move(local));
-                  self->LookWithQuorum(caller, read, std::move(done));
-                });
-  }
-  Find(caller, read->scopes, /*stale=*/false,
-       [self, caller, read, done = std::move(done)](absl::StatusOr<ConsulFound> found) mutable {
-         const bool failed = absl::IsUnavailable(found.status()) || absl::IsDeadlineExceeded(found.status());
-         // Where there is a leader, this member is behind: what it has is no answer.
-         if (!failed || self->options_.kernel->leader()) return done(std::move(found));
-         self->Find(caller, read->scopes, /*stale=*/true,
-                    [read, error = found.status(),
-                     done = std::move(done)](absl::StatusOr<ConsulFound> local) mutable {
-                      if (local.ok() && read->NeedsQuorum(*local)) return done(error);
-                      done(std::move(local));
-                    });
-       });
-}
-
-void StoreReads::LookWithQuorum(const Caller& caller, const std::shared_ptr<Read>& read, Done done) {
   // A holder repeats a failed read a few times before it gives up the lock, so each one must fail quickly.
   const Kernel& kernel = *options_.kernel;
   if ((options_.leader_is_lost() || kernel.IsLeftBehind()) && kernel.StateAgeBound() >= kConsulMaxAge)
@@ -340,14 +304,11 @@ void StoreReads::Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done 
   const size_t max_bytes = options_.max_answer_bytes;
   options_.kernel->Scan(
       caller, std::move(scopes),
-      [progress, max_bytes, asked](storage::Space space, std::string_view key,
-                                   const storage::TableValue& value) {
+      [progress, max_bytes](storage::Space space, std::string_view key, const storage::TableValue& value) {
         progress->found.index = std::max(progress->found.index, value.mod_revision);
         if (value.version == 0) return true;
         progress->found.bytes += key.size() + (value.bytes == nullptr ? 0 : value.bytes->size());
         progress->too_large = progress->found.bytes > max_bytes;
-        if (space != asked && !progress->found.shows_lock)
-          progress->found.shows_lock = IsMarkOfHeldKey(value);
         progress->found.rows.push_back({space, std::string(key), value});
         return !progress->too_large;
       },

@@ -1,8 +1,7 @@
 // Reads of Consul's keys and sessions from the store, blocking queries among them.
 //
-// As all reads of Consul's API they are linearizable, and while there is no quorum answered with what this
-// member has (consul_reads.h). An answer that shows a session or a held lock is an exception: it needs a
-// quorum unless the read asks for ?stale, or a holder would keep a lock that a rival has got since.
+// They are linearizable, and fail without a quorum unless they ask for ?stale. Programs keep the name of a
+// primary in a key, and a holder would keep a lock that a rival has got since.
 //
 // A blocking query looks again after each change of a key that its answer depends
 // on, and is answered when its index has moved. All who wait for the same look once together, and what they
@@ -82,7 +81,6 @@ struct ConsulFound {
   storage::Revision revision;  // of the store when the read began
   int64_t age_ms = 0;          // of what a member without a quorum has
   size_t bytes = 0;            // of the rows' keys and values
-  bool shows_lock = false;     // A session holds one of the keys.
 };
 
 class StoreReads final : public std::enable_shared_from_this<StoreReads>, private SystemListener {
@@ -126,9 +124,8 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   // In several turns, each of which does a little of it.
   void TellSome(const std::shared_ptr<Answered>& answered);
 
+  // Without ?stale, it fails as soon as the member's data is too old (quorum_watch.h).
   void Look(const Caller& caller, const std::shared_ptr<Read>& read, Done done);
-  // Linearizable. Fails as soon as the member's data is too old (quorum_watch.h).
-  void LookWithQuorum(const Caller& caller, const std::shared_ptr<Read>& read, Done done);
   void Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done done);
   bool NeedsWorker(const absl::StatusOr<ConsulFound>& found) const;
   // Takes the rows of `found`.

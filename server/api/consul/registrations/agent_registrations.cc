@@ -3,6 +3,7 @@
 #include <functional>
 #include <string>
 
+#include "server/api/consul/registrations/other_hosts.h"
 #include "server/api/consul/shared/consul_checks.h"
 #include "server/api/consul/shared/consul_query.h"
 #include "server/api/consul/shared/host_binding.h"
@@ -48,7 +49,9 @@ void AgentRegistrations::RegisterService(const HttpRequest& request, HttpReply r
   const bool keep_checks = replace == nullptr || *replace == "false";
   const Caller caller = reply.caller();
   const InstanceChanges::Registering how{
-      .keeps_checks = keep_checks, .shares_node = is_hidden, .host_ttl_s = *host_ttl_s};
+      .keeps_checks = keep_checks,
+      .may_replace = GuardOtherHosts(request, options_->callers, &*instance),
+      .host_ttl_s = *host_ttl_s};
   InstanceChanges::Run(
       options_, caller,
       [instance = *std::move(instance), how](InstanceChanges& changes) {

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "server/api/consul/shared/consul_checks.h"
 #include "server/api/consul/shared/consul_query.h"
 #include "server/api/consul/shared/external_checks.h"
 #include "server/api/consul/shared/host_binding.h"
 #include "server/api/consul/shared/node_record.h"
-#include "storage/tables/registry/instance_record.h"
+#include "server/services/registry/catalog.h"
+#include "server/services/registry/instance_edit.h"
 
 namespace cairn::server {
 namespace {
@@ -30,6 +30,7 @@ bool IsBareNode(const Instance& instance) {
 void InstanceChanges::Run(const ConsulOptionsPtr& options, const Caller& caller,
                           absl::AnyInvocable<absl::Status(InstanceChanges&)> planner, ConsulFinished done) {
   auto write_plan = [options, caller, planner = std::move(planner)](InstancePlan* plan) mutable {
+    plan->origin = internal::ORIGIN_CONSUL;
     InstanceChanges changes(options, caller, *plan);
     absl::Status status = planner(changes);
     // This comes last, because one request can change both the new and the former holder of an id.
@@ -55,10 +56,8 @@ absl::Status InstanceChanges::Register(const Instance& instance, const Registeri
   const auto edit = [&](const ConsulInstances& known) -> absl::StatusOr<Instance> {
     Instance changed = instance;
     for (const Instance& one : known) {
-      if (how.shares_node && one.address() != changed.address() && storage::IsHealthy(one.state())) {
-        return HiddenByProxyError(absl::StrCat("a healthy service at ", one.address(),
-                                               " has this ID: deregister it or choose another ID"));
-      }
+      if (absl::Status status = how.may_replace ? how.may_replace(one) : absl::OkStatus(); !status.ok())
+        return status;
       if (one.service() == changed.service() && how.keeps_checks) KeepChecks(one, &changed);
     }
     BindToHost(how.host_ttl_s, &changed);
@@ -76,7 +75,8 @@ absl::Status InstanceChanges::Put(const ConsulPlace& place, Edit edit, bool is_r
     if (absl::Status status = options_.check(caller_, NeedToWriteNode(place.node)); !status.ok())
       return status;
   }
-  const ConsulInstances known = lookup_.MeantBy(caller_, SharedId::kService, lookup_.At(place));
+  ConsulInstances known = lookup_.MeantBy(caller_, SharedId::kService, lookup_.At(place));
+  for (Instance& one : known) one = Unedited(std::move(one));
   absl::StatusOr<Instance> changed = edit(known);
   absl::Status status = changed.ok() ? lookup_.CheckTakeover(caller_, *changed) : changed.status();
   if (!status.ok()) return status;
@@ -94,8 +94,13 @@ absl::Status InstanceChanges::Put(const ConsulPlace& place, Edit edit, bool is_r
   if (IsRegistered(*changed, known)) return status;
   changed->set_generation(is_stored ? stored->generation() : 0);
   plan_.steps.push_back({InstanceStep::Kind::kRegister, *changed});
-  changed->clear_generation();
-  if (is_registration && is_stored && stored->draining()) plan_.Add(InstanceStep::Kind::kEndDrain, *changed);
+  if (is_registration) {
+    const bool repeats = is_stored && !stored->decisions().empty() && IsSameRegistration(*stored, *changed);
+    plan_.steps.back().relation = repeats ? internal::RELATION_REPEATS : internal::RELATION_REPLACES;
+    changed->clear_generation();
+    if (has_older_members() && is_stored && stored->draining())
+      plan_.Add(InstanceStep::Kind::kEndDrain, *changed);
+  }
   owners_.emplace_back(*std::move(changed), is_registration);
   return status;
 }
@@ -103,9 +108,9 @@ absl::Status InstanceChanges::Put(const ConsulPlace& place, Edit edit, bool is_r
 bool InstanceChanges::IsRegistered(const Instance& wanted, const ConsulInstances& known) const {
   if (known.size() != 1) return false;
   const Instance& one = known[0];
-  // A registration ends a drain, resets the reported state, and restarts all TTLs.
+  // A registration can end a decision, resets the reported state, and restarts all TTLs.
   const auto has_ttl = [](const v1::Check& check) { return check.has_ttl() && !IsExternalCheck(check); };
-  if (one.state() != v1::INSTANCE_STATE_PASSING || one.held() || IsSetByHand(one)) return false;
+  if (one.state() != v1::INSTANCE_STATE_PASSING || one.held() || !one.decisions().empty()) return false;
   if ((one.ttl_s() != 0 && !IsBoundToHost(one)) ||
       std::any_of(one.checks().begin(), one.checks().end(), has_ttl))
     return false;
@@ -149,12 +154,17 @@ void InstanceChanges::TakeNames(const Instance& owner, bool takes_service_id) {
     options_.registry->VisitNode(name_space, NodeOf(owner), take);
 }
 
+Instance InstanceChanges::Unedited(Instance stored) const {
+  if (!HasDecision(stored, v1::InstanceDecision::KIND_EDIT)) return stored;
+  return options_.registry->FindInstance(stored.namespace_(), stored.service(), stored.id())->own();
+}
+
 Instance& InstanceChanges::PlannedFormOf(const Instance& stored) {
   for (InstanceStep& step : plan_.steps) {
     if (step.kind == InstanceStep::Kind::kRegister && IsSameInstance(step.instance, stored))
       return step.instance;
   }
-  plan_.steps.push_back({InstanceStep::Kind::kRegister, OwnFieldsOf(stored)});
+  plan_.steps.push_back({InstanceStep::Kind::kRegister, OwnFieldsOf(Unedited(stored))});
   plan_.steps.back().instance.set_generation(stored.generation());
   return plan_.steps.back().instance;
 }

@@ -24,8 +24,8 @@ class InstanceChanges {
   using Edit = absl::FunctionRef<absl::StatusOr<v1::Instance>(const ConsulInstances& known)>;
   struct Registering {
     bool keeps_checks = true;  // those that the registration omits
-    bool shares_node = false;  // Several hosts are this node, so the ID may be another host's.
-    uint32_t host_ttl_s = 0;   // See host_binding.h.
+    std::function<absl::Status(const v1::Instance& holder)> may_replace = nullptr;  // the holder of the ID
+    uint32_t host_ttl_s = 0;                                                        // See host_binding.h.
   };
 
   // Registry::Change() with a planner that gets this class.
@@ -45,6 +45,7 @@ class InstanceChanges {
   // An empty note ends the maintenance.
   void Maintain(const v1::Instance& service, const std::string& note);
 
+  bool has_older_members() const { return plan_.has_older_members; }
   const Caller& caller() const { return caller_; }
   const NodeLookup& lookup() const { return lookup_; }
 
@@ -57,6 +58,8 @@ class InstanceChanges {
   bool IsRegistered(const v1::Instance& wanted, const ConsulInstances& known) const;
   // Removes the service that had the owner's ID, and renames the checks that had its checks' ids.
   void TakeNames(const v1::Instance& owner, bool takes_service_id);
+  // Returns the instance without an operator's edit.
+  v1::Instance Unedited(v1::Instance stored) const;
   // Returns the plan's registration of a stored instance. If there is none, it adds one that changes nothing.
   v1::Instance& PlannedFormOf(const v1::Instance& stored);
 

@@ -46,15 +46,18 @@ absl::Status PlanNodeMaintenance(const ConsulOptionsPtr& options, const ConsulCa
   const bool writes_record = services.empty() ||
                              (!records.empty() && !NodeMaintenanceOf(records[0]).empty()) ||
                              options->allows(changes.caller(), NeedToWriteNode(node.node));
-  for (const Instance& service : services) {
-    if (note.empty() ? IsInNodeMaintenance(service) : !writes_record && !IsSetByHand(service))
-      changes.Maintain(service, note);
-  }
+  const bool marks_each = !writes_record || changes.has_older_members();  // Those read only the marks.
+  // An agent's file can have services of other namespaces too.
+  options->registry->VisitNode("", node.node, [&](const Instance& service) {
+    const bool is_out = service.set_state() == v1::INSTANCE_STATE_CRITICAL;
+    if (note.empty() ? IsInNodeMaintenance(service) : marks_each && !is_out) changes.Maintain(service, note);
+    return true;
+  });
   if (!writes_record) return absl::OkStatus();
   return changes.Amend({kConsulNodes, node.node, InstanceIdOf(node.node, "")},
                        [&](const ConsulInstances& known) {
                          Instance record = known.empty() ? InstanceOfNode(node) : OwnFieldsOf(known[0]);
-                         SetNodeMaintenance(note, &record);
+                         SetNodeMaintenance(note, changes.caller().user(), &record);
                          return record;
                        });
 }

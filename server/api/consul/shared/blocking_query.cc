@@ -24,14 +24,26 @@ void BlockingQuery::Start(const ConsulQuery& query, HttpReply reply) {
   reply_.emplace(std::move(reply));
   timer_ =
       all_->loop.After(polls ? std::min(query.wait, kSlowPoll) : query.wait, WhileWaiting([this] { End(); }));
-  if (polls) return;
-  watch_ = std::move(taken.holding);
-  ++all_->waiting;
-  Watch();
+  if (!polls) {
+    watch_ = std::move(taken.holding);
+    ++all_->waiting;
+    Watch();
+  }
+  if (is_waiting()) EndIfNeverReached(storage::Revision(query.index));
+}
+
+// This member may only be behind, so it asks the leader. Without an answer, the query goes on waiting.
+void BlockingQuery::EndIfNeverReached(storage::Revision index) {
+  if (index <= all_->revision()) return;
+  const auto compare = WhileWaiting([this, index] {
+    if (index > all_->revision()) End();
+  });
+  all_->registry.Barrier(caller(), {}, [compare](const absl::StatusOr<v1::RegistryHeader>& header) {
+    if (header.ok()) compare();
+  });
 }
 
 void BlockingQuery::RequireQuorum() {
-  if (quorum_.has_value()) return;
   quorum_.emplace(all_->loop, all_->age, WhileWaiting([this] { Refuse(LostQuorumError(), TakeReply()); }));
 }
 

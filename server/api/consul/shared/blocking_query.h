@@ -1,6 +1,8 @@
 // The life of a blocking query of Consul's API. A subclass only watches its data, and writes the answer.
 //
-// A query waits for a change or for the end of its time. One that needs a quorum fails when the member has
+// A query waits for a change or for the end of its time. It does not wait if its index is one that the
+// cluster has never reached, because that is from another cluster, such as the Consul that cairn replaces.
+// One that needs a quorum fails when the member has
 // lost it (quorum_watch.h). A query beyond its user's limit of watches becomes a slow poll, because Consul's
 // clients give up a lock after one failed read: it ignores changes for five seconds.
 //
@@ -17,12 +19,15 @@
 
 #include "server/api/consul/shared/consul_query.h"
 #include "server/api/consul/shared/quorum_watch.h"
+#include "server/services/registry/registry.h"
 
 namespace cairn::server {
 
 // What the queries of one reader share. It outlives them.
 struct BlockingQueries {
   Loop& loop;
+  Registry& registry;
+  std::function<storage::Revision()> revision;  // what this member has applied
   QuorumWatch::Age age;
   size_t most = 0;  // One more gets 429.
   size_t waiting = 0;
@@ -58,6 +63,8 @@ class BlockingQuery : public std::enable_shared_from_this<BlockingQuery> {
   HttpReply TakeReply();
 
  private:
+  void EndIfNeverReached(storage::Revision index);
+
   const std::shared_ptr<BlockingQueries> all_;
   std::optional<HttpReply> reply_;
   std::weak_ptr<std::shared_ptr<BlockingQuery>> owner_;  // the connection's pointer to this object

@@ -51,6 +51,10 @@ std::optional<std::string> ConsulCallers::UnknownProxyOf(const HttpRequest& requ
   return ConsulNodeAt(host).address;
 }
 
+std::string ConsulCallers::ClientOfUnknownProxy(const HttpRequest& request) const {
+  return UnknownProxyOf(request) ? ForwardedHost(request).value_or("") : "";
+}
+
 bool ConsulCallers::IsProxy(std::string_view host) const {
   if (proxies_.empty()) return false;
   const std::optional<boost::asio::ip::address> address = IpAddressOf(host);

@@ -33,6 +33,8 @@ class ConsulCallers {
   bool IsHiddenByProxy(const HttpRequest& request) const;
   // Returns the sender's address if the request has X-Forwarded-For, but does not come from a known proxy.
   std::optional<std::string> UnknownProxyOf(const HttpRequest& request) const;
+  // Returns the client that such a request names, or "".
+  std::string ClientOfUnknownProxy(const HttpRequest& request) const;
 
  private:
   bool IsProxy(std::string_view host) const;

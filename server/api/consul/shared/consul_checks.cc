@@ -234,7 +234,8 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
   if (HasSilentHost(instance))
     add("_host:" + ServiceIdOf(instance), "Host Heartbeat", "critical", "", "Agent not live or unreachable",
         "ttl");
-  if (own.empty() && is_decided && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) {
+  if (HasDecision(instance, cairn::v1::InstanceDecision::KIND_MAINTENANCE) ||
+      (own.empty() && is_decided && instance.state() != cairn::v1::INSTANCE_STATE_PASSING)) {
     add("_service_maintenance:" + ServiceIdOf(instance), "Service Maintenance Mode",
         StatusOf(instance.state()), "", note, "maintenance");
   }

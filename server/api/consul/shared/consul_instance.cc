@@ -17,7 +17,6 @@
 #include "server/api/consul/shared/consul_query.h"
 #include "server/api/consul/shared/host_binding.h"
 #include "server/api/consul/shared/known_fields.h"
-#include "server/services/registry/host_state.h"
 #include "server/services/registry/registry.h"
 #include "storage/tables/consul/consul_records.h"
 #include "storage/tables/registry/instance_record.h"
@@ -275,6 +274,7 @@ Instance OwnFieldsOf(const Instance& instance) {
   own.clear_state();
   own.clear_check_status();
   own.clear_held();
+  own.clear_decisions();
   // What is known of a check that its owner reports goes on.
   for (cairn::v1::Check& check : *own.mutable_checks()) {
     if (check.has_ttl()) check.clear_begin_state();
@@ -303,17 +303,22 @@ std::string NodeMaintenanceOf(const Instance& node) {
   return IsConsulNode(node) ? MetaOf(node, kNodeMaintenanceKey) : std::string();
 }
 
-void SetNodeMaintenance(const std::string& note, Instance* node) {
-  if (note.empty()) {
-    node->mutable_metadata()->erase(kNodeMaintenanceKey);
-  } else {
-    (*node->mutable_metadata())[kNodeMaintenanceKey] = note;
-  }
+void SetNodeMaintenance(const std::string& note, std::string_view user, Instance* node) {
+  auto& metadata = *node->mutable_metadata();
+  for (const char* key : {kNodeMaintenanceKey, kNodeMaintainerKey}) metadata.erase(key);
+  if (!note.empty()) metadata[kNodeMaintenanceKey] = note;
+  if (!note.empty() && !user.empty()) metadata[kNodeMaintainerKey] = NoteOf(user);
+}
+
+bool HasDecision(const Instance& instance, cairn::v1::InstanceDecision::Kind kind) {
+  return std::ranges::count(instance.decisions(), kind, &cairn::v1::InstanceDecision::kind) > 0;
 }
 
 bool IsInNodeMaintenance(const Instance& instance) {
-  return instance.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED &&
-         std::string_view(instance.note()).starts_with(kNodeMaintenance);
+  return std::ranges::any_of(instance.decisions(), [](const cairn::v1::InstanceDecision& decision) {
+    return decision.kind() != cairn::v1::InstanceDecision::KIND_DRAIN &&
+           decision.reason().starts_with(kNodeMaintenance);
+  });
 }
 
 // What the TTL check has come to. Of an instance with other checks the worst is known alone: where that could

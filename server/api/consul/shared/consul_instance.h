@@ -26,6 +26,7 @@
 #include "common/url.h"
 #include "nlohmann/json.hpp"
 #include "proto/cairn/v1/registry.pb.h"
+#include "server/services/registry/host_state.h"
 #include "server/services/registry/nodes.h"
 
 namespace cairn::server {
@@ -91,9 +92,9 @@ bool IsSetByHand(const cairn::v1::Instance& instance);
 // Of a node's own instance, which keeps it whatever becomes of the node's services: the note of its
 // maintenance; empty: it is in none.
 std::string NodeMaintenanceOf(const cairn::v1::Instance& node);
-void SetNodeMaintenance(const std::string& note, cairn::v1::Instance* node);
-// So begins that note, and that of each service that it has taken out.
-inline constexpr std::string_view kNodeMaintenance = "Maintenance mode is enabled for this node";
+void SetNodeMaintenance(const std::string& note, std::string_view user, cairn::v1::Instance* node);
+bool HasDecision(const cairn::v1::Instance& instance, cairn::v1::InstanceDecision::Kind kind);
+// True if the service has a maintenance of its own that stands for that of its node.
 bool IsInNodeMaintenance(const cairn::v1::Instance& instance);
 // passing, warning or critical, as which all other states count.
 std::string_view StatusOf(cairn::v1::InstanceState state);

@@ -46,6 +46,7 @@ struct ConsulDoorOptions {
   // True if the leader has been unknown for so long that a linearizable read would only time out.
   std::function<bool()> leader_is_lost;
   QuorumWatch::Age age;
+  std::function<storage::Revision()> revision;  // of the store
   // So many queries may block. One more gets 429.
   size_t max_blocking = 4'000;
 };

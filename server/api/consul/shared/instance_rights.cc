@@ -4,13 +4,14 @@
 #include <tuple>
 #include <utility>
 
+#include "common/names/names.h"
 #include "server/api/consul/shared/consul_instance.h"
 
 namespace cairn::server {
 namespace {
 
 storage::Need NeedOnInstance(internal::Right right, const cairn::v1::Instance& instance) {
-  return storage::Need::Service(right, IsConsulNode(instance) ? kConsulNodes : "default", instance.service());
+  return storage::Need::Service(right, NamespaceOrDefault(instance.namespace_()), instance.service());
 }
 
 }  // namespace

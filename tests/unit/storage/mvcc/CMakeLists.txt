@@ -13,6 +13,7 @@ cairn_test(mvcc_test
     ${unit}/storage/tables/registry/last_resort_test.cc
     member_table_test.cc
     ${unit}/storage/tables/registry/health_rules_test.cc
+    ${unit}/storage/tables/registry/overrides_test.cc
     ${unit}/storage/tables/registry/registry_rules_test.cc
     quota_sums_test.cc
     sizes_test.cc

@@ -310,7 +310,9 @@ TEST_F(ConsulTest, ARegistrationThatIsNoneOfAServiceInUseCounts) {
   registry_.Drain(Caller::Anonymous(), drain, [](auto) {});
   Put("/v1/agent/service/register", web);
   EXPECT_GT(generation(), before);
-  EXPECT_FALSE(registry_.Find("web", "10.1.1.1/x")->draining());
+  EXPECT_TRUE(registry_.Find("web", "10.1.1.1/x")->draining()) << "it is unchanged";
+  drain.set_cancel(true);
+  registry_.Drain(Caller::Anonymous(), drain, [](auto) {});
   before = generation();
   // Another has begun to take its check, and may never end.
   cairn::v1::RegisterRequest other;
@@ -560,7 +562,7 @@ TEST_F(ConsulTest, AChangeOfItsChecksPutsNoServiceBackIntoUse) {
   Put("/v1/agent/check/deregister/disk");
   Put("/v1/agent/service/register", R"({"Name":"web","ID":"y",)" + alive);
   EXPECT_EQ(registry_.Find("web", "10.1.1.1/x")->state(), cairn::v1::INSTANCE_STATE_DRAINING);
-  Put("/v1/agent/service/register", R"({"Name":"web","ID":"x"})");
+  Put("/v1/agent/service/register", R"({"Name":"web","ID":"x","Port":81})");
   EXPECT_FALSE(registry_.Find("web", "10.1.1.1/x")->draining()) << "it has begun anew";
 }
 

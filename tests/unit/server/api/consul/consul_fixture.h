@@ -78,6 +78,7 @@ class ConsulTest : public ::testing::Test {
     options.allows = [](const Caller&, const storage::Need&) { return true; };
     options.visible_services = [](const Caller&) { return Visible(); };
     options.auth_table = [this]() -> const storage::AuthTable& { return auth_; };
+    options.revision = [this] { return storage::Revision(registry_.revision()); };
     options.max_blocking = 2;
     router_ = HttpRouter();
     std::make_shared<ConsulDoor>(options)->AddTo(router_);

@@ -607,15 +607,15 @@ TEST_F(ConsulStoreTest, WhatAMemberHasThatIsBehindItsLeaderIsNoAnswer) {
   EXPECT_EQ(Call("GET", "/v1/kv/k").status, 500);
 }
 
-TEST_F(ConsulStoreTest, WithoutAQuorumReadsShowWhatThereIsAndWritesFail) {
+TEST_F(ConsulStoreTest, WithoutAQuorumOnlyStaleReadsAreAnswered) {
   Put("/v1/kv/k", "1");
   registry_.linearizable_reads = absl::UnavailableError("no leader");
   kernel_.set_failure(ClientError::kNoLeader);
   kernel_.set_leader(raft::NodeId());
-  const HttpResponse read = Call("GET", "/v1/kv/k");
+  const HttpResponse read = Call("GET", "/v1/kv/k?stale");
   EXPECT_EQ(read.status, 200);
   EXPECT_EQ(Header(read, "X-Consul-KnownLeader"), "false");
-  EXPECT_EQ(Call("GET", "/v1/kv/k?stale").status, 200);
+  EXPECT_EQ(Call("GET", "/v1/kv/k").status, 500);
   EXPECT_EQ(Call("GET", "/v1/kv/k?consistent").status, 500);
   for (const auto& [method, target] :
        std::vector<std::pair<std::string, std::string>>{{"PUT", "/v1/kv/k"},
@@ -634,8 +634,8 @@ TEST_F(ConsulStoreTest, WithoutAQuorumForLongReadsAskForNone) {
   Put("/v1/kv/k", "1");
   registry_.linearizable_reads = absl::InternalError("it was asked");
   leader_is_lost_ = true;
-  EXPECT_EQ(Call("GET", "/v1/kv/k").status, 200);
-  EXPECT_EQ(Call("GET", "/v1/kv/k?consistent").status, 500);
+  kernel_.set_time_without_leader(absl::Seconds(7));
+  EXPECT_THAT(Call("GET", "/v1/kv/k").body, HasSubstr("has not kept up with a leader"));
 }
 
 TEST_F(ConsulStoreTest, ASessionsLeaseIsTwoTtls) {
@@ -660,17 +660,18 @@ TEST_F(ConsulStoreTest, WithoutAQuorumOnlyAStaleReadShowsALock) {
 TEST_F(ConsulStoreTest, AWaitingReadOfALockOutlastsAnElectionButNotALostQuorum) {
   Put("/v1/kv/lock?acquire=" + Session());
   Put("/v1/kv/plain");
-  const auto lock = Start("GET", "/v1/kv/lock?index=100");
-  const auto consistent = Start("GET", "/v1/kv/plain?index=100&consistent");
-  const auto plain = Start("GET", "/v1/kv/plain?index=100");
+  const std::string index = "?index=" + Header(Call("GET", "/v1/kv/plain"), "X-Consul-Index");
+  const auto lock = Start("GET", "/v1/kv/lock" + index);
+  const auto plain = Start("GET", "/v1/kv/plain" + index);
+  const auto stale = Start("GET", "/v1/kv/plain" + index + "&stale");
   for (const int age_s : {0, 6, 0, 7}) {
-    EXPECT_FALSE(lock->answered() || consistent->answered());
+    EXPECT_FALSE(lock->answered() || plain->answered());
     kernel_.set_time_without_leader(absl::Seconds(age_s));
     kernel_.Settle();
     kernel_.fake_loop().Advance(absl::Seconds(7));
   }
-  for (const auto& read : {lock, consistent}) EXPECT_EQ(read->answer.value_or(HttpResponse()).status, 500);
-  EXPECT_FALSE(plain->answered());
+  for (const auto& read : {lock, plain}) EXPECT_EQ(read->answer.value_or(HttpResponse()).status, 500);
+  EXPECT_FALSE(stale->answered());
   EXPECT_EQ(store_->stats().held_reads, 1u);
 }
 

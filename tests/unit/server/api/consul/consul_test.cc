@@ -297,6 +297,17 @@ TEST_F(ConsulTest, ABlockingQueryThatTimesOutAnswersWithItsIndex) {
   EXPECT_EQ(Header(*held->answer, "X-Consul-Index"), index);
 }
 
+TEST_F(ConsulTest, AMemberThatIsOnlyBehindHoldsAQueryWithANewerIndex) {
+  registry_.holds_barriers = true;
+  const auto held = Start("GET", "/v1/health/service/web?stale&index=50");
+  registry_.holds_barriers = false;
+  registry_.AddUnrelatedRevisions(100);
+  EXPECT_EQ(registry_.PassBarriers(), 1U);
+  registry_.linearizable_reads = absl::UnavailableError("no leader");
+  const auto cut_off = Start("GET", "/v1/health/service/web?stale&index=500");
+  EXPECT_FALSE(held->answered() || cut_off->answered());
+}
+
 TEST_F(ConsulTest, AnIndexOfAnotherMemberDoesNotGoBack) {
   Put("/v1/agent/service/register", R"({"Name":"web"})");
   const std::string index = Header(Call("GET", "/v1/health/service/web"), "X-Consul-Index");
@@ -304,6 +315,8 @@ TEST_F(ConsulTest, AnIndexOfAnotherMemberDoesNotGoBack) {
   const std::string greater = std::to_string(std::stoll(index) + 50);
   const auto held = Start("GET", "/v1/health/service/web?index=" + greater);
   const auto of_no_member = Start("GET", "/v1/health/service/web?index=1000000");
+  EXPECT_TRUE(of_no_member->answered());
+  EXPECT_FALSE(held->answered());
   registry_.TimeOut();
   loop_.RunUntilIdle();
   ASSERT_TRUE(held->answered() && of_no_member->answered());

@@ -103,6 +103,7 @@ class FakeRegistry final : public Registry {
       TakeOverChecks(former, &stored);
       stored.set_draining(request.if_unchanged() && former.draining());
       if (stored.draining()) stored.set_state(cairn::v1::INSTANCE_STATE_DRAINING);
+      if (stored.draining()) *stored.mutable_decisions() = former.decisions();
       stored.set_generation(generation);
       Touch(&stored);
       stored.set_create_revision(created != 0 ? created : revision_);
@@ -165,6 +166,8 @@ class FakeRegistry final : public Registry {
     const auto found = instances_.find(KeyOf(request.instance()));
     if (found == instances_.end()) return done(absl::NotFoundError("there is no such instance"));
     found->second.set_draining(!request.cancel());
+    found->second.clear_decisions();
+    if (!request.cancel()) found->second.add_decisions()->set_kind(cairn::v1::InstanceDecision::KIND_DRAIN);
     found->second.set_state(request.cancel() ? cairn::v1::INSTANCE_STATE_PASSING
                                              : cairn::v1::INSTANCE_STATE_DRAINING);
     Touch(&found->second);
@@ -287,7 +290,7 @@ class FakeRegistry final : public Registry {
     id.set_id(step.instance.id());
     if (step.kind == InstanceStep::Kind::kRegister) {
       cairn::v1::RegisterRequest request;
-      request.set_if_unchanged(true);
+      request.set_if_unchanged(step.relation != internal::RELATION_REPLACES);
       *request.add_instances() = step.instance;
       Register(caller, request, [&status](const auto& response) {
         status = !response.ok() ? response.status()
@@ -366,7 +369,9 @@ class FakeRegistry final : public Registry {
   void VisitNode(const std::string& name_space, const std::string& node,
                  const std::function<bool(const Instance& instance)>& visit) const override {
     for (const auto& [key, instance] : instances_) {
-      if (std::get<0>(key) == name_space && NodeNameOf(instance) == node && !visit(instance)) return;
+      if (std::get<0>(key) == (name_space.empty() ? "default" : name_space) && NodeNameOf(instance) == node &&
+          !visit(instance))
+        return;
     }
   }
 

@@ -301,6 +301,7 @@ TEST_F(HealthRulesTest, FourChangesWithinAMinuteAreShownAtOnce) {
 }
 
 TEST_F(HealthRulesTest, FromTheFifthChangeOnACheckShowsOneChangeAMinute) {
+  tables_.feature_level = Level::kCanaries;
   Plan(1);
   Register("1", {{"c", 1}});
   Result("1", kPassing);
@@ -325,6 +326,57 @@ TEST_F(HealthRulesTest, FromTheFifthChangeOnACheckShowsOneChangeAMinute) {
   EXPECT_EQ(Shown("1").state(), kPassing);
 }
 
+TEST_F(HealthRulesTest, AFlappingCheckFailsAtOnceAndRecoversWhenTheMinuteEnds) {
+  Plan(1);
+  RegisterPassing(2);
+  Flap(5);
+  EXPECT_EQ(Shown("1").state(), kCritical);
+  const int64_t shown_at = Shown("1").mod_revision();
+  Flap(7);
+  Expire(FlapLease("1"));
+  Flap(6);
+  EXPECT_EQ(Shown("1").mod_revision(), shown_at) << "neither a held recovery nor its end wakes a watch";
+  Expire(FlapLease("1"));
+  EXPECT_EQ(Shown("1").state(), kPassing);
+  for (const State state : {kWarning, kCritical}) {
+    Result("1", state);
+    EXPECT_EQ(Shown("1").state(), state);
+  }
+}
+
+TEST_F(HealthRulesTest, TheLastInstanceOfAServiceRecoversAtOnce) {
+  Plan(1);
+  RegisterPassing(2);
+  Flap(6);
+  EXPECT_THAT(States(2), ElementsAre(kPassing, kCritical));
+  Result("0", kCritical);
+  EXPECT_THAT(States(2), ElementsAre(kCritical, kPassing));
+  for (const State state : {kCritical, kPassing, kWarning, kPassing, kCritical}) {
+    Result("1", state);
+    EXPECT_EQ(Shown("1").state(), state);
+  }
+  Expire(FlapLease("1"));
+  EXPECT_EQ(Shown("1").state(), kCritical) << "the recovery that was held is gone";
+}
+
+TEST_F(HealthRulesTest, AFlappingTtlExpiresAtOnceAndReturnsLateOnlyBesideASibling) {
+  Plan(1);
+  Register("0", {});
+  Register("1", {}, /*ttl_s=*/10);
+  for (const State after_return : {kPassing, kPassing, kCritical, kCritical}) {
+    Expire(Record("1").lease());
+    EXPECT_EQ(Shown("1").state(), kCritical);
+    Do(ReportCommand("1", kNone));
+    EXPECT_EQ(Shown("1").state(), after_return);
+  }
+  Do(DrainCommand("0"));
+  EXPECT_EQ(Shown("1").state(), kPassing);
+  Expire(Record("1").lease());
+  EXPECT_EQ(Shown("1").state(), kCritical);
+  Do(ReportCommand("1", kNone));
+  EXPECT_EQ(Shown("1").state(), kPassing);
+}
+
 TEST_F(HealthRulesTest, EachCheckCountsItsOwnChanges) {
   Plan(1);
   const int64_t generation = Register("1", {{"a", 1}, {"b", 2}, {"c", 3}});
@@ -338,6 +390,7 @@ TEST_F(HealthRulesTest, EachCheckCountsItsOwnChanges) {
 }
 
 TEST_F(HealthRulesTest, AnInstanceTtlIsDampedFromItsFifthChangeOn) {
+  tables_.feature_level = Level::kCanaries;
   Register("1", {}, /*ttl_s=*/10);
   for (int round = 0; round < 2; ++round) {
     Expire(Record("1").lease());
@@ -359,6 +412,7 @@ TEST_F(HealthRulesTest, AnInstanceTtlIsDampedFromItsFifthChangeOn) {
 }
 
 TEST_F(HealthRulesTest, AHeldResultDecidesAboutTheRemoval) {
+  tables_.feature_level = Level::kCanaries;
   Plan(1);
   RegisterRemovable("1", 30, kPassing);
   Flap(5);

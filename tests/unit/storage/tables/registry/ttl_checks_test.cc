@@ -165,7 +165,17 @@ TEST_F(TtlChecksTest, OneThatStaysCriticalTakesItsInstanceAlong) {
   EXPECT_EQ(TtlOf("a"), 0);
 }
 
+TEST_F(TtlChecksTest, EachExpiryIsShownAtOnce) {
+  Register("1", {{"a", kPassing}});
+  for (int round = 0; round < 5; ++round) {
+    Expire(TtlOf("a"));
+    EXPECT_EQ(States(), (std::vector{kCritical, kCritical}));
+    Report("a", kPassing);
+  }
+}
+
 TEST_F(TtlChecksTest, TheThirdExpiryWithinAMinuteIsHeld) {
+  tables_.feature_level = Level::kCanaries;
   Register("1", {{"a", kPassing}});
   for (int round = 0; round < 2; ++round) {
     Expire(TtlOf("a"));

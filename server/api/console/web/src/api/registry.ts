@@ -45,6 +45,7 @@ export interface Instance extends ServiceName {
   note: string;
   checkStatus: { id: string; state: string; note: string }[];
   held: boolean;
+  decisions: { kind: string; summary: string; author: string; reason: string }[];
 }
 
 export interface Subscriber extends ServiceName {

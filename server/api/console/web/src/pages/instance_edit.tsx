@@ -37,7 +37,7 @@ export function EditInstanceAction({ instance }: { instance: Instance }) {
       submitLabel="Save"
       needs={[{ service: "write", namespace, name: service }]}
       title={`Edit ${id}`}
-      text="The change lasts until the instance is registered again. Its heartbeats and checks go on."
+      text="The change lasts until the program starts again. Its heartbeats and checks go on."
       fields={{
         weight: {
           label: "Weight",
@@ -52,18 +52,20 @@ export function EditInstanceAction({ instance }: { instance: Instance }) {
           initial: [...before].map((pair) => pair.join("=")).join("\n"),
           hint: "One KEY=VALUE on each line",
         },
+        note: { label: "Reason" },
       }}
-      command={({ weight, metadata }) => {
+      command={({ weight, metadata, note }) => {
         const { set, remove } = metadataChanges(before, metadata);
         const changesMetadata = set.length > 0 || remove.length > 0;
         return cairn("service edit", [service, id], {
           weight: weight === oldWeight && changesMetadata ? "" : weight,
           meta: set.map((pair) => pair.join("=")),
           "remove-meta": remove,
+          note,
           ...namespaceFlag(namespace),
         });
       }}
-      run={async ({ weight, metadata }) => {
+      run={async ({ weight, metadata, note }) => {
         const { set, remove, wrong } = metadataChanges(before, metadata);
         if (wrong) throw new Error(`Write the line “${wrong}” as KEY=VALUE.`);
         // Only changes are sent, so the edit keeps what somebody else has changed meanwhile.
@@ -72,6 +74,7 @@ export function EditInstanceAction({ instance }: { instance: Instance }) {
           weight: weight === oldWeight ? undefined : Number(weight),
           setMetadata: Object.fromEntries(set),
           removeMetadata: remove,
+          note,
         });
         return `${id} is changed.`;
       }}

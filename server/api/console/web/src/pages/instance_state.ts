@@ -11,18 +11,19 @@ export function addressOf({ address, ports: [port] }: Instance): string {
   return port ? `${address.includes(":") ? `[${address}]` : address}:${port.number}` : address;
 }
 
-/** Returns why an instance is not simply passing. */
+/** Returns an operator's decisions about an instance, and why else it is not simply passing. */
 export function reasons(instance: Instance): string[] {
-  const { note, state, setState, draining, expired, held, ttlS, checkStatus } = instance;
+  const { note, state, decisions, expired, held, ttlS, checkStatus } = instance;
   const noted = (text: string, detail: string) => (detail ? `${text}: ${detail}` : text);
-  const found = [];
-  if (draining) found.push(noted("Drained", note));
-  if (toneOf(setState) !== "lost") found.push(noted(`Set to ${lastWord(setState)} by hand`, draining ? "" : note));
+  const found = decisions.map(({ summary, author, reason }) =>
+    noted(`${summary.charAt(0).toUpperCase()}${summary.slice(1)}${author ? `, by ${author}` : ""}`, reason),
+  );
+  const edits = decisions.filter(({ kind }) => kind === "KIND_EDIT").length;
   if (expired) found.push(`No heartbeat within ${duration(ttlS)}`);
   for (const check of checkStatus.filter((each) => toneOf(each.state) !== "passing")) {
     found.push(noted(`Check ${check.id} is ${lastWord(check.state)}`, check.note));
   }
   if (held) found.push("Failed, but still offered because too few other instances are healthy");
-  if (!found.length && toneOf(state) !== "passing") found.push(noted(`Reports itself as ${lastWord(state)}`, note));
+  if (found.length === edits && toneOf(state) !== "passing") found.push(noted(`Reported as ${lastWord(state)}`, note));
   return found;
 }
