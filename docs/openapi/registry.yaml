@@ -83,7 +83,7 @@ paths:
           $ref: '#/components/responses/Error'
   /v1/registry/set-status:
     post:
-      summary: "Sets an instance's state by hand, above its TTL and checks, until it is cleared. Survives a new registration."
+      summary: "Sets an instance's state by hand, above its TTL and checks, until it is cleared. Survives a new registration, and an unhealthy one survives a removal by a week."
       operationId: setStatus
       requestBody:
         required: true
@@ -100,7 +100,7 @@ paths:
           $ref: '#/components/responses/Error'
   /v1/registry/edit:
     post:
-      summary: "Changes an instance's weight and metadata until its next registration."
+      summary: "Changes an instance's weight and metadata until its program starts again."
       operationId: edit
       requestBody:
         required: true
@@ -819,18 +819,32 @@ components:
         draining:
           type: boolean
         expired:
-          description: "Its TTL ran out: no heartbeat came in time. If the TTL flaps, the state follows up to a minute later."
+          description: "Its TTL ran out: no heartbeat came in time. If the TTL flaps, the state recovers up to a minute after this field."
           type: boolean
         note:
-          description: "What the last heartbeat with a note, or SetStatus, gave as the reason. Up to 1024 bytes."
+          description: "The reason of the decision that gives it its state, or else of the last heartbeat with a note. Up to 1024 bytes."
           type: string
         checkStatus:
-          description: "In the order of `checks`. From the fifth change of a check within a minute on, changes show up to a minute later."
+          description: "In the order of `checks`. From the fifth change of a check within a minute on, a recovery shows up to a minute later."
           type: array
           items: {$ref: '#/components/schemas/CheckStatus'}
         held:
           description: "It has failed, and is shown as it was before: too many of its service failed for all of them to be believed."
           type: boolean
+        decisions:
+          description: "All that apply, ordered by kind."
+          type: array
+          items: {$ref: '#/components/schemas/InstanceDecision'}
+    InstanceDecision:
+      type: object
+      description: "What an operator has decided about an instance."
+      properties:
+        kind:
+          type: string
+          enum: [KIND_UNSPECIFIED, KIND_DRAIN, KIND_MAINTENANCE, KIND_STATE, KIND_EDIT, KIND_HOST_MAINTENANCE]
+        summary: {type: string, description: "The decision in words."}
+        author: {type: string, description: "The user. Empty without a login."}
+        reason: {type: string, description: "The note that the user has given."}
     Check:
       type: object
       description: "How it is found out whether an instance works: by its owner's word (ttl), or by the members. One of http, tcp, grpc and ttl."
@@ -1137,6 +1151,7 @@ components:
         weight: {type: integer, minimum: 0, maximum: 65535, description: "Not set = as before."}
         setMetadata: {type: object, additionalProperties: {type: string}, description: "These pairs are added or replaced."}
         removeMetadata: {type: array, items: {type: string}, description: "These keys are removed first."}
+        note: {type: string, description: "Why. Up to 1024 bytes."}
     EditResponse:
       type: object
       properties:

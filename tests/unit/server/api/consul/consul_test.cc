@@ -381,18 +381,18 @@ TEST_F(ConsulTest, ManyWhoWaitAreAnsweredInSeveralTurns) {
 }
 
 TEST_F(ConsulTest, ABlockingQueryEndsWithItsClient) {
-  const auto held = Start("GET", "/v1/health/service/web?index=5");
+  const auto held = Start("GET", "/v1/health/service/web?index=1");
   EXPECT_GT(registry_.waits(), 0u);
   std::exchange(held->gone, nullptr)();
   EXPECT_EQ(registry_.waits(), 0u);
 }
 
 TEST_F(ConsulTest, BlockingQueriesHaveALimit) {
-  auto first = Start("GET", "/v1/health/service/web?index=5");
-  const auto second = Start("GET", "/v1/health/service/web?index=5");
-  EXPECT_EQ(Call("GET", "/v1/health/service/web?index=5").status, 429);
+  auto first = Start("GET", "/v1/health/service/web?index=1");
+  const auto second = Start("GET", "/v1/health/service/web?index=1");
+  EXPECT_EQ(Call("GET", "/v1/health/service/web?index=1").status, 429);
   std::exchange(first->gone, nullptr)();
-  EXPECT_FALSE(Start("GET", "/v1/health/service/web?index=5")->answered());
+  EXPECT_FALSE(Start("GET", "/v1/health/service/web?index=1")->answered());
 }
 
 TEST_F(ConsulTest, AReadOfNoServiceIsNotOneOfAll) {

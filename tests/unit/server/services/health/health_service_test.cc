@@ -361,6 +361,7 @@ TEST_F(QuietTimeTest, WhatIsKeptInAQuietTimeIsNotReportedAgain) {
 
 TEST_F(HealthServiceTest, ARecoveryIsShownAtOnceAndAHeldResultIsNotReportedAgain) {
   Advance(absl::Seconds(1));
+  Register("sibling", 3'600'000);  // It passes once, and is not checked again.
   Register("1", 1'000);
   Advance(absl::Seconds(3));
   for (const auto state :
@@ -371,7 +372,10 @@ TEST_F(HealthServiceTest, ARecoveryIsShownAtOnceAndAHeldResultIsNotReportedAgain
   }
   prober_.state = INSTANCE_STATE_CRITICAL;
   Advance(absl::Seconds(3));
-  EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_PASSING);
+  EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_CRITICAL);
+  prober_.state = INSTANCE_STATE_PASSING;
+  Advance(absl::Seconds(3));
+  EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_CRITICAL);
   const int proposals = kernel_.proposals();
   Advance(absl::Seconds(20));
   EXPECT_EQ(kernel_.proposals(), proposals);
@@ -379,7 +383,7 @@ TEST_F(HealthServiceTest, ARecoveryIsShownAtOnceAndAHeldResultIsNotReportedAgain
     kernel_.Propose(Caller::Anonymous(), storage::ExpireCommand(window.id.value()), [](storage::Result&&) {});
   }
   kernel_.Settle();
-  EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_CRITICAL);
+  EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_PASSING);
 }
 
 TEST_F(HealthServiceTest, ACheckGetsItsHeadersAndAddressButShowsNoHeaders) {

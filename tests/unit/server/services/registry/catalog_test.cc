@@ -311,5 +311,38 @@ TEST(CatalogPropertyTest, EqualsOneReadFromTheRecordsAfterAnyChanges) {
   }
 }
 
+TEST(CatalogHostTest, ALoadedCatalogShowsTheStateOfAHostAsOneThatHasFollowedIt) {
+  const std::vector<std::pair<std::string, std::string>> records = {
+      {KeyOf("web", "a"), RecordOf("web", "a", {.held = true})},
+      {KeyOf("web", "b"), RecordOf("web", "b", {.address = "10.0.0.2"})},
+      {KeyOf("10.0.0.1", "10.0.0.1/", kConsulNodes),
+       RecordOf("10.0.0.1", "10.0.0.1/", {.state = cairn::v1::INSTANCE_STATE_CRITICAL}, kConsulNodes)}};
+  Catalog followed, loaded, reversed;
+  std::vector<std::string> told;
+  const auto apply = [&](const std::string& key, const std::string_view* record, int64_t revision) {
+    InstanceChanged change;
+    followed.FollowNode(*followed.Apply(key, record, storage::Revision(revision), &change),
+                        storage::Revision(revision),
+                        [&told](CatalogService&, const InstanceChanged& one) { told.push_back(one.id); });
+  };
+  for (size_t i = 0; i < records.size(); ++i) {
+    const std::string_view record = records[i].second;
+    apply(records[i].first, &record, 2 + static_cast<int64_t>(i));
+    loaded.Load(records[i].first, record, storage::Revision(2));
+    reversed.Load(records[2 - i].first, records[2 - i].second, storage::Revision(2));
+  }
+  for (const Catalog* catalog : {&followed, &loaded, &reversed}) {
+    EXPECT_EQ(catalog->FindInstance("default", "web", "a")->shown.state(),
+              cairn::v1::INSTANCE_STATE_CRITICAL);
+    EXPECT_EQ(catalog->Find("default", "web")->healthy, 1U);
+    EXPECT_EQ(catalog->degraded_services(), 0U);
+  }
+  apply(records[2].first, nullptr, 9);
+  EXPECT_EQ(told, (std::vector<std::string>{"a", "a"}));
+  EXPECT_EQ(followed.Find("default", "web")->healthy, 2U);
+  EXPECT_EQ(followed.FindInstance("default", "web", "a")->mod_revision(), storage::Revision(9));
+  EXPECT_EQ(followed.ChangedAt("default", "web"), storage::Revision(9));
+}
+
 }  // namespace
 }  // namespace cairn::server

@@ -701,5 +701,41 @@ TEST_F(RegistryServiceTest, WatchRefusesWhatNoServiceCanBeCalled) {
   EXPECT_TRUE(absl::IsInvalidArgument(service_->Watch(Caller::Anonymous(), request, "peer", &sink).status()));
 }
 
+TEST_F(RegistryServiceTest, APlanIsOneCommandAndIsMadeAgainAfterAConflict) {
+  Register(Instance("old"));
+  int attempts = 0;
+  std::optional<absl::Status> result;
+  const int before = kernel_.proposals();
+  service_->Change(
+      Caller::Anonymous(),
+      [&](InstancePlan* plan) {
+        plan->steps.push_back({InstanceStep::Kind::kRegister, Instance("new")});
+        plan->Add(InstanceStep::Kind::kRemove, service_->FindInstance("default", "web", "old")->shown);
+        if (++attempts == 1) plan->steps.back().instance.set_generation(1'000);
+        EXPECT_EQ(service_->FindInstance("default", "web", "new"), nullptr);
+        return absl::OkStatus();
+      },
+      [&result](absl::Status status) { result = std::move(status); });
+  kernel_.Settle();
+  EXPECT_EQ(result, absl::OkStatus());
+  EXPECT_EQ(kernel_.proposals() - before, 2);
+  EXPECT_THAT(Ids(), ElementsAre("new"));
+}
+
+TEST_F(RegistryServiceTest, ALargePlanIsCarriedOutInParts) {
+  const int before = kernel_.proposals();
+  service_->Change(
+      Caller::Anonymous(),
+      [](InstancePlan* plan) {
+        for (int i = 0; i < 150; ++i)
+          plan->steps.push_back({InstanceStep::Kind::kRegister, Instance(std::to_string(i))});
+        return absl::OkStatus();
+      },
+      [](const absl::Status& status) { EXPECT_TRUE(status.ok()) << status; });
+  kernel_.Settle();
+  EXPECT_EQ(kernel_.proposals() - before, 3);
+  EXPECT_EQ(Ids().size(), 150U);
+}
+
 }  // namespace
 }  // namespace cairn::server

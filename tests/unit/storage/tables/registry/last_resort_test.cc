@@ -238,6 +238,7 @@ TEST_F(LastResortTest, AClosedPortIsNotHeld) {
 }
 
 TEST_F(LastResortTest, AClosedPortSurvivesFlapDamping) {
+  tables_.feature_level = Level::kCanaries;  // Later levels hold no failure.
   Register("abc");
   for (const State state : {kCritical, kPassing, kCritical, kPassing, kCritical}) Check("a", state);
   Check("a", kCritical, /*port_closed=*/true);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "absl/strings/ascii.h"
+
 namespace cairn::storage {
 
 using cairn::internal::InstanceKey;
@@ -124,6 +126,17 @@ cairn::v1::Instance RegistryModel::Shown(const Instance& instance) {
   shown.set_draining(instance.draining);
   shown.set_expired(instance.expired);
   shown.set_note(instance.note);
+  const auto add = [&](cairn::v1::InstanceDecision::Kind kind, const std::string& summary) {
+    cairn::v1::InstanceDecision& decision = *shown.add_decisions();
+    decision.set_kind(kind);
+    decision.set_summary(summary);
+    decision.set_reason(instance.note);
+  };
+  if (instance.draining) add(cairn::v1::InstanceDecision::KIND_DRAIN, "drained");
+  if (instance.by_hand != INSTANCE_STATE_UNSPECIFIED) {
+    const std::string name = absl::AsciiStrToLower(cairn::v1::InstanceState_Name(instance.by_hand));
+    add(cairn::v1::InstanceDecision::KIND_STATE, "set to " + name.substr(name.rfind('_') + 1));
+  }
   shown.set_generation(instance.generation);
   shown.set_create_revision(instance.created);
   shown.set_mod_revision(instance.changed);
