@@ -62,7 +62,8 @@ std::string StateText(const v1::Instance& instance) {
     is_maintained = is_maintained || decision.kind() == v1::InstanceDecision::KIND_MAINTENANCE ||
                     decision.kind() == v1::InstanceDecision::KIND_HOST_MAINTENANCE;
   }
-  if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED)
+  if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED &&
+      (instance.draining() || instance.set_state() == instance.state()))
     text += is_maintained ? ", in maintenance" : ", set by hand";
   if (instance.held()) text += ", held: it has failed";
   return text;

@@ -76,7 +76,7 @@ def test_an_address_shows_what_runs_on_the_host(console, calls):
     console.expect_rows(["down", "fine"])
     assert console.command() == "cairn service find 10.7.0.7"
     console.click("down")
-    console.expect("Reports itself as critical", within="aside")
+    console.expect("Reported as critical", within="aside")
     console.click("10.7.0.7")
     console.expect_rows(["down", "fine"])
 

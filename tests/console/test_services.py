@@ -59,7 +59,7 @@ def test_an_instance_is_registered_drained_set_and_deregistered(console, calls):
     console.expect("1 of 1 instance healthy")
 
     console.act("Set state", {"State": "critical", "Reason": "wrong data"})
-    console.expect("Set to critical by hand: wrong data")
+    console.expect("Set to critical: wrong data")
     assert console.act("Set state", {"State": "automatic"}) == "cairn service status life a --clear"
     console.expect("1 of 1 instance healthy")
 
@@ -118,7 +118,7 @@ def test_html_in_services_is_shown_as_text(console, calls, watch):
     console.expect(f"Check own is warning: {HTML}")
     console.click(HTML, near="Check own")
     console.act("Set state", {"Reason": HTML})
-    console.expect(f"by hand: {HTML}", within="aside")
+    console.expect(f"Set to critical: {HTML}", within="aside")
     assert console.text(".facts").count(HTML) == 5
     console.check_clean()
     console.open("graph", **name)

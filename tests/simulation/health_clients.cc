@@ -76,13 +76,15 @@ class HealthClients::SeededRandom final : public server::Random {
 
 struct HealthClients::Served {
   Served(HealthClients& clients, Member& member)
-      : random(clients.dice_.Next()),
+      : member(member),
+        random(clients.dice_.Next()),
         prober(clients, member),
         registry(member.node(), member.node().queries(),
                  server::RegistryOptions{clients.options_.election_timeout}),
         health({.floor_percent = kFloorPercent, .floor_is_explicit = clients.dice_.Chance(0.3)},
                {member.node(), registry, random, targets, prober}) {}
 
+  Member& member;
   SeededRandom random;
   server::CheckTargets targets{server::CheckTargets::Options()};
   SimProber prober;
@@ -161,6 +163,10 @@ void HealthClients::OnApplied(const storage::RevisionEvents& revision) {
     }
   }
   history_.OnFlapsAreCounted(scheduler_.now());
+  for (const auto& [id, served] : served_) {
+    if (served->member.node().store().level() >= storage::Level::kSafeChoices)
+      history_.OnOnlyRecoveriesWait(scheduler_.now());
+  }
   history_.OnApplied(revision.revision.value(), changes, scheduler_.now());
 }
 

@@ -47,6 +47,7 @@ void HealthHistory::OnApplied(int64_t revision, const HealthChanges& changes, ab
     OnResult(id, *check);
     OnKeptBack(id, *check);
   }
+  JudgeRecoveries(before, now);
   plan_.last_resort ? JudgeLastResort(before, revision, now) : JudgeFloor(before, revision);
 }
 
@@ -136,6 +137,7 @@ void HealthHistory::OnInstance(const std::string& id, const std::optional<Checke
   const bool goes_on = before != instances_.end() && instance.has_value() &&
                        before->second.create_revision == instance->create_revision;
   if (!goes_on) changed_at_.erase(id);
+  if (!goes_on) recoveries_.erase(id);
   if (!instance.has_value()) {
     instances_.erase(id);
     return;
@@ -153,6 +155,7 @@ void HealthHistory::OnShownChange(const std::string& id, absl::Duration now) {
   std::vector<absl::Duration>& earlier = changed_at_[id];
   const size_t count = earlier.size();
   const auto keep_apart = [&](size_t from, size_t minutes) {
+    if (now >= recoveries_since_) return;
     if (now - earlier[from] >= kQuietTime * static_cast<double>(minutes) / (1 + terms_.clock_error)) return;
     Violate(absl::StrCat("the check of instance ", id, " is shown to change at ", absl::FormatDuration(now),
                          ", and did so at ", absl::FormatDuration(earlier[from]), " with ", count - from - 1,
@@ -164,6 +167,26 @@ void HealthHistory::OnShownChange(const std::string& id, absl::Duration now) {
   constexpr size_t kMostInAMinute = 2 * kShownInAWindow - 1;
   if (count >= kMostInAMinute) keep_apart(count - kMostInAMinute, 1);
   earlier.push_back(now);
+}
+
+void HealthHistory::JudgeRecoveries(const Instances& before, absl::Duration now) {
+  const auto was = [&before](const std::string& id, Health health) {
+    return before.contains(id) && before.at(id).check.health == health;
+  };
+  const bool has_stayed_good = std::ranges::any_of(instances_, [&was](const auto& each) {
+    return each.second.check.health == Health::kGood && was(each.first, Health::kGood);
+  });
+  for (const auto& [id, instance] : instances_) {
+    const std::vector<absl::Duration>& changes = changed_at_[id];
+    if (changes.empty() || changes.front() <= recoveries_since_) continue;
+    if (Known(id) != instance.check.health && (Known(id) == Health::kBad || CountOf(Health::kGood) == 0))
+      Violate(absl::StrCat("a failure of instance ", id, " is held, or the recovery of the last one"));
+    if (!has_stayed_good || instance.check.health != Health::kGood || !was(id, Health::kBad)) continue;
+    const size_t minutes = recoveries_[id]++ / (kShownInAWindow / 2);
+    if (now - changes.front() < kQuietTime * static_cast<double>(minutes) / (1 + terms_.clock_error))
+      Violate(absl::StrCat("instance ", id, " is shown to recover ", recoveries_[id], " times since ",
+                           absl::FormatDuration(changes.front())));
+  }
 }
 
 void HealthHistory::OnKeptBack(const std::string& id, const CheckState& check) {

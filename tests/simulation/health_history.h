@@ -9,6 +9,7 @@
 //   - below feature level 3, a check is shown to change at most once a minute, apart from its first result;
 //   - from level 3 on, it is shown to change at most four times in each of a series of minutes, and its
 //     first four changes are never held;
+//   - from level 15 on, that limits only its recoveries beside a good instance, to two. Nothing else is held;
 //   - under a plan without `last_resort`, no instance comes to be shown as failed while too few of the
 //   service
 //     would be left;
@@ -83,6 +84,8 @@ class HealthHistory {
   void OnApplied(int64_t revision, const HealthChanges& changes, absl::Duration now);
   // A member has reached feature level 3. Revisions that are reported at this instant may be of either level.
   void OnFlapsAreCounted(absl::Duration now) { counted_since_ = std::min(counted_since_, now); }
+  // The same for level 15.
+  void OnOnlyRecoveriesWait(absl::Duration now) { recoveries_since_ = std::min(recoveries_since_, now); }
   // A target answers; the note is unique.
   void Answers(const std::string& note, const std::string& instance, uint64_t member, Health health,
                absl::Duration asked, bool port_closed = false);
@@ -121,6 +124,7 @@ class HealthHistory {
   void OnResult(const std::string& id, const CheckState& result);
   void OnInstance(const std::string& id, const std::optional<CheckedInstance>& instance, absl::Duration now);
   void OnShownChange(const std::string& id, absl::Duration now);
+  void JudgeRecoveries(const Instances& before, absl::Duration now);
   void OnKeptBack(const std::string& id, const CheckState& check);
   // Healthy instances would be too few if those that are held were shown as they are.
   bool IsBelowTheFloor() const;
@@ -146,6 +150,8 @@ class HealthHistory {
   std::map<std::string, std::vector<absl::Duration>> changed_at_;  // as shown, after the first result
   std::map<std::string, Failure> failures_;                        // under the plans with `last_resort`
   absl::Duration counted_since_ = absl::InfiniteDuration();
+  absl::Duration recoveries_since_ = absl::InfiniteDuration();
+  std::map<std::string, size_t> recoveries_;  // as shown beside a good instance
   uint64_t results_ = 0;
   uint64_t held_ = 0;
 };

@@ -129,6 +129,21 @@ TEST_F(CountedFlapsHistoryTest, ALaterMinuteShowsSevenChangesAtMost) {
   EXPECT_THAT(history_.violation(), HasSubstr("with 6 changes in between"));
 }
 
+TEST_F(CountedFlapsHistoryTest, FromLevel15TheThirdRecoveryMustWait) {
+  history_.OnOnlyRecoveriesWait(absl::Seconds(3));
+  for (const int second : {4, 5, 6, 7, 8}) Show(second);
+  EXPECT_EQ(history_.violation(), "");
+  Show(9);
+  EXPECT_THAT(history_.violation(), HasSubstr("is shown to recover 3 times"));
+}
+
+TEST_F(CountedFlapsHistoryTest, FromLevel15AFailureMustNotBeHeld) {
+  history_.OnOnlyRecoveriesWait(absl::Seconds(3));
+  for (const int second : {4, 5, 6, 7}) Show(second);
+  Hold(8);
+  EXPECT_THAT(history_.violation(), HasSubstr("a failure of instance i0 is held"));
+}
+
 TEST_F(CountedFlapsHistoryTest, TheFifthChangeMayBeHeld) {
   for (const int second : {4, 5, 6, 7}) Show(second);
   Hold(8);

@@ -388,7 +388,7 @@ void AddInstanceEdit(CLI::App& service, Action* action) {
   auto arguments = std::make_shared<InstanceArguments>();
   CLI::App* command = AddForOne(service, "edit", "Change the weight or metadata of an instance", arguments);
   command->footer(
-      "The change lasts until the program starts again. Its heartbeats and checks go on.\n"
+      "The change lasts until the program or its agent starts again. Its heartbeats and checks go on.\n"
       "Ends with 3 when there is no such instance.\n\n"
       "Examples:\n"
       "  cairn service edit compute c1 --weight 5\n"
@@ -438,8 +438,9 @@ void AddServiceChanges(CLI::App& service, Action* action) {
   auto drained = std::make_shared<InstanceArguments>();
   CLI::App* drain = AddForOne(service, "drain", "Give an instance no new work, or new work again", drained);
   drain->footer(
-      "Stands above its checks and above a status set by hand, until it is cancelled or the program\n"
-      "starts again.\n\n"
+      "Stands above its checks and above a status set by hand, until it is cancelled or the program or\n"
+      "its agent starts again. After an unchanged registration, it lasts only while enough others are "
+      "healthy.\n\n"
       "Examples:\n"
       "  cairn service drain compute c1 --note 'moves to another host'\n"
       "  cairn service drain compute c1 --cancel");

@@ -142,13 +142,13 @@ void PlanOverride(const v1::Instance& instance, std::optional<InstanceStatus> st
   if (instance.draining()) plan->Add(Step::kEndDrain, named, {}, note);
 }
 
-// Each run of a Java client has another timestamp. Other clients may send none.
+// Each run of a Java client has another timestamp, which counts as a change.
 internal::Relation RelationTo(const CatalogInstance* stored, const v1::Instance& registered) {
   const bool has_decisions = stored != nullptr && !stored->whole().decisions().empty();
   if (!has_decisions || stored->reported != registered.state() ||
       !IsSameRegistration(stored->own(), registered))
     return internal::RELATION_REPLACES;
-  return DirtyTimestamp(registered) != 0 ? internal::RELATION_SAME_RUN : internal::RELATION_REPEATS;
+  return internal::RELATION_REPEATS;
 }
 
 void PlanRegistration(const CatalogInstance* stored, const Registration& registration, InstancePlan* plan) {
@@ -186,7 +186,7 @@ absl::Status PlanStatus(InstanceStatus status, const CatalogInstance& stored, In
   if (status == InstanceStatus::kUp) return PlanEndOfOverride(status, stored, plan);
   // Eureka's server sets no override if the instance has that status already.
   const v1::Instance& whole = stored.whole();
-  if (!IsEurekaClient(whole) || whole.expired() || ShownStatus(whole) != status)
+  if (!IsEurekaClient(whole) || whole.expired() || whole.draining() || ShownStatus(whole) != status)
     PlanOverride(whole, status, plan);
   return absl::OkStatus();
 }

@@ -61,6 +61,7 @@ HealthService::HealthService(const HealthOptions& options, const Dependencies& d
   ReadPlan(kernel_.store());
   LearnMembers();
   addresses_.OnRebuilt();
+  host_marks_.OnRebuilt();
   ports_.OnRebuilt(registry_.catalog());
   ReconcileAll();
   tick_ = kernel_.loop().After(kTick, [this] { Tick(); });
@@ -110,6 +111,7 @@ void HealthService::Tick() {
   LearnMembers();
   KeepPlan();
   addresses_.Tick();
+  host_marks_.ProposeSoon();
   unreachable_.Tick();
 }
 
@@ -166,6 +168,7 @@ void HealthService::OnInstancesChanged(const CatalogChanges& changes) {
     for (const InstanceChanged& change : instances) {
       Reconcile(service, change.id, change.after.get());
       addresses_.OnChanged(change);
+      host_marks_.OnChanged(change);
       ports_.OnChanged(change, kernel_.loop().Now());
       unreachable_.OnChanged(change);
       if (!expiries_.has_value()) continue;
@@ -177,6 +180,7 @@ void HealthService::OnInstancesChanged(const CatalogChanges& changes) {
 
 void HealthService::OnInstancesRebuilt() {
   addresses_.OnRebuilt();
+  host_marks_.OnRebuilt();
   ports_.OnRebuilt(registry_.catalog());
   ReconcileAll();
 }

@@ -30,6 +30,7 @@
 #include "server/services/health/port_users.h"
 #include "server/services/health/prober.h"
 #include "server/services/health/unreachable_checks.h"
+#include "server/services/listing/host_marks.h"
 #include "server/services/listing/registry_sources.h"
 #include "server/services/registry/registry_service.h"
 #include "server/telemetry/families.h"
@@ -158,6 +159,7 @@ class HealthService final : private RegistryService::Observer,
   CheckedInstances watched_;
   CheckRuns runs_{kernel_, registry_, prober_};
   TakenAddresses addresses_{kernel_, registry_};
+  HostMarks host_marks_{kernel_, registry_};
   PortUsers ports_;
   UnreachableChecks unreachable_{
       *this, {kernel_, registry_, prober_, runs_, plan_, watched_}, options_.max_expiry_delay};

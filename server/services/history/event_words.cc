@@ -93,18 +93,22 @@ std::string CauseInHealth(const CatalogInstance& was, const CatalogInstance& is)
 std::string CauseOfState(const CatalogInstance& was, const CatalogInstance& is) {
   const v1::Instance& before = was.shown;
   const v1::Instance& after = is.shown;
-  if (was.whole().mod_revision() == is.whole().mod_revision()) {  // Only its host has changed.
+  // Only a change of its host gives it a new revision without a new record.
+  if (was.whole().mod_revision() == is.whole().mod_revision() &&
+      before.mod_revision() != after.mod_revision()) {
     if (after.state() != is.whole().state()) return after.note();
     if (after.set_state() != is.whole().set_state()) return "its host is in maintenance";
     return before.set_state() != after.set_state() ? "the maintenance of its host has ended"
                                                    : "its host passes again";
   }
   if (after.draining() != before.draining() || (after.draining() && after.note() != before.note()))
-    return !after.draining() ? "the drain has ended" : after.note().empty() ? "drained" : after.note();
+    return !after.draining() ? WithNote("the drain has ended", after.decisions().empty() ? after.note() : "")
+           : after.note().empty() ? "drained"
+                                  : after.note();
   if (after.set_state() != before.set_state() ||
       (after.set_state() != v1::INSTANCE_STATE_UNSPECIFIED && after.note() != before.note()))
     return after.set_state() == v1::INSTANCE_STATE_UNSPECIFIED ? "the state that was set by hand is cleared"
-                                                               : WithNote("set by hand", after.note());
+                                                               : WithNote("set by hand", is.whole().note());
   if (std::string cause = CauseInHealth(was, is); !cause.empty()) return cause;
   if (before.held()) return kHoldHasEnded;
   if (after.ttl_s() == 0) return "a check has changed";

@@ -44,6 +44,7 @@ void ShowWithHost(const HostTrouble* host, Revision mod_revision, CatalogInstanc
     instance->shown = *instance->registered;
   }
   instance->shown.set_mod_revision(mod_revision.value());
+  instance->host_is_out = host != nullptr && host->state == cairn::v1::INSTANCE_STATE_CRITICAL;
   ShowToCallers(host, &instance->shown);
   instance->encoded = instance->shown.SerializeAsString();
 }
@@ -73,6 +74,10 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
   auto instance = std::make_shared<CatalogInstance>();
   instance->encoded = storage::EncodeInstance(record, mod_revision);
   if (!instance->shown.ParseFromString(instance->encoded)) return nullptr;
+  if (record.expiry_kept_back() && !record.expired() && !storage::IsDecidedByHand(record)) {
+    instance->shown.set_note("its TTL flaps, so its recovery waits for up to a minute");
+    instance->encoded = instance->shown.SerializeAsString();
+  }
   if (record.overrides().has_edit()) {
     internal::EditedFields fields;
     if (!fields.ParseFromString(record.overrides().edited_fields())) return nullptr;
@@ -84,6 +89,7 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
     ShowWithHost(nullptr, mod_revision, instance.get());
   instance->lease = record.lease();
   instance->reported = record.reported();
+  instance->has_host_mark = record.host_is_out();
   instance->put_off_s = record.put_off_s();
   instance->registered_ms = record.registered_ms();
   instance->first_registered_ms = record.first_registered_ms();

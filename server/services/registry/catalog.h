@@ -50,6 +50,8 @@ struct CatalogInstance {
   int64_t lease = 0;                                    // 0: permanent
   cairn::v1::InstanceState reported = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
   bool address_is_taken = false;  // A newer instance answers one of its checks.
+  bool host_is_out = false;       // Its host is critical or in maintenance.
+  bool has_host_mark = false;     // The store knows that (listing/host_marks.h).
   uint32_t put_off_s = 0;         // A hold has delayed its removal by this time.
   std::vector<CatalogTtlCheck> ttl_checks;
   int64_t registered_ms = 0;  // as in cairn.internal.InstanceRecord

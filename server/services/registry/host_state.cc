@@ -8,17 +8,21 @@
 #include "common/names/limits.h"
 #include "common/utf8.h"
 #include "server/services/registry/registry.h"
+#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
 namespace {
 
 void AddHostMaintenance(const HostTrouble& host, v1::Instance* instance) {
   instance->set_set_state(v1::INSTANCE_STATE_CRITICAL);
-  v1::InstanceDecision& decision = *instance->add_decisions();
+  auto& decisions = *instance->mutable_decisions();
+  if (!decisions.empty() && decisions.rbegin()->kind() == v1::InstanceDecision::KIND_HOST_MAINTENANCE)
+    decisions.RemoveLast();
+  v1::InstanceDecision& decision = *decisions.Add();
   decision.set_kind(v1::InstanceDecision::KIND_HOST_MAINTENANCE);
   decision.set_summary(absl::StrCat("host ", ToAbsl(HostOf(*instance)), " in maintenance"));
   decision.set_author(host.author);
-  const absl::string_view reason = absl::StripPrefix(host.note, ToAbsl(kNodeMaintenance));
+  const absl::string_view reason = absl::StripPrefix(host.note, ToAbsl(storage::kNodeMaintenance));
   decision.set_reason(std::string(absl::StripPrefix(reason, ": ")));
 }
 

@@ -1,5 +1,5 @@
 // What a host means for its instances. A host is a node of Consul's catalog (nodes.h). Only its record holds
-// its checks and its maintenance, and no write copies them into an instance.
+// its checks and its maintenance, and no write decides from a copy what callers get.
 //
 // Thread safety: pure functions.
 #ifndef CAIRN_SERVER_SERVICES_REGISTRY_HOST_STATE_H_
@@ -16,8 +16,6 @@ namespace cairn::server {
 // The metadata of a node's record that holds the note and the author of its maintenance.
 inline constexpr char kNodeMaintenanceKey[] = "consul-maintenance";
 inline constexpr char kNodeMaintainerKey[] = "consul-maintenance-by";
-// So begins that note. A colon and a reason may follow.
-inline constexpr std::string_view kNodeMaintenance = "Maintenance mode is enabled for this node";
 
 struct HostTrouble {
   bool operator==(const HostTrouble&) const = default;

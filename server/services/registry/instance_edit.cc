@@ -110,7 +110,8 @@ internal::EditedFields EditedFieldsOf(const v1::Instance& own, const v1::Instanc
     if (!is_own && !(mirrors_weight && key == kSpringWeightKey)) (*fields.mutable_metadata())[key] = value;
   }
   for (const auto& [key, value] : own.metadata()) {
-    if (!after.metadata().contains(key)) fields.add_removed_metadata(key);
+    if (!after.metadata().contains(key) && !(fields.has_weight() && key == kSpringWeightKey))
+      fields.add_removed_metadata(key);
   }
   std::ranges::sort(*fields.mutable_removed_metadata());
   return fields;

@@ -15,14 +15,23 @@
 namespace cairn::server {
 
 struct InstanceStep {
-  enum class Kind : uint8_t { kRegister, kRemove, kDrain, kEndDrain, kSetState, kReport, kEdit };
+  enum class Kind : uint8_t {
+    kRegister,
+    kRemove,
+    kDrain,
+    kEndDrain,
+    kSetState,
+    kSetStateForHost,
+    kReport,
+    kEdit
+  };
 
   Kind kind;
   // Its generation is the one that the planner has seen. With 0, a registration needs a free id, and another
   // step takes any generation. kRegister has the program's fields without an edit, kEdit has
   // CatalogInstance::whole() with its changes, and the others have only the names.
   v1::Instance instance;
-  v1::InstanceState state = v1::INSTANCE_STATE_UNSPECIFIED;  // for kSetState and kReport
+  v1::InstanceState state = v1::INSTANCE_STATE_UNSPECIFIED;  // for the steps that set or report one
   std::string note = {};
   internal::Relation relation = internal::RELATION_AMENDS;  // for kRegister
 };

@@ -340,10 +340,13 @@ RegistryCommand RegistryService::CommandOf(InstanceStep step, internal::Origin o
       command.mutable_drain()->set_origin(origin);
       break;
     case InstanceStep::Kind::kSetState:
+    case InstanceStep::Kind::kSetStateForHost:
       FillKey(step.instance, command.mutable_set_status()->mutable_key());
       command.mutable_set_status()->set_state(step.state);
       command.mutable_set_status()->set_note(step.note);
       command.mutable_set_status()->set_origin(origin);
+      command.mutable_set_status()->set_of_host(step.kind == InstanceStep::Kind::kSetStateForHost &&
+                                                origin != internal::ORIGIN_UNKNOWN);
       break;
     case InstanceStep::Kind::kReport:
       FillKey(step.instance, command.mutable_report()->mutable_key());

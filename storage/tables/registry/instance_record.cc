@@ -49,6 +49,13 @@ void AddDecisions(const cairn::internal::InstanceRecord& record, cairn::v1::Inst
   if (all.has_state())
     add(Decision::KIND_STATE, kSetTo[std::clamp<int>(record.set_state(), 1, 4) - 1], all.state());
   if (all.has_edit()) add(Decision::KIND_EDIT, "edited", all.edit());
+  if (all.has_host_maintenance())
+    add(Decision::KIND_HOST_MAINTENANCE, "host in maintenance", all.host_maintenance());
+  if (all.has_drain() || all.has_maintenance() || (all.has_state() && !all.has_host_maintenance())) {
+    instance->set_note(instance->decisions(0).reason());
+  } else if (all.has_host_maintenance()) {
+    instance->set_note(all.host_maintenance().reason());
+  }
 }
 }  // namespace
 
@@ -168,7 +175,9 @@ InstanceState TrueState(const InstanceRecord& record) {
 bool IsWorse(InstanceState a, InstanceState b) { return Badness(a) > Badness(b); }
 
 InstanceState SetStateOf(const InstanceRecord& record) {
-  return record.overrides().has_maintenance() ? cairn::v1::INSTANCE_STATE_CRITICAL : record.set_state();
+  const bool is_maintained =
+      record.overrides().has_maintenance() || record.overrides().has_host_maintenance();
+  return is_maintained ? cairn::v1::INSTANCE_STATE_CRITICAL : record.set_state();
 }
 
 bool IsDecidedByHand(const InstanceRecord& record) {
@@ -206,8 +215,8 @@ std::string EncodeInstance(const InstanceRecord& record, Revision mod_revision) 
   decided.set_set_state(SetStateOf(record));
   decided.set_draining(record.draining());
   decided.set_expired(record.expired());
+  decided.set_note(record.note());
   if (record.has_overrides() || HasOldDecision(record)) AddDecisions(record, &decided);
-  decided.set_note(IsDecidedByHand(record) ? decided.decisions(0).reason() : record.note());
   for (const CheckRecord& check : record.checks()) {
     cairn::v1::CheckStatus* status = decided.add_check_status();
     status->set_id(check.id());

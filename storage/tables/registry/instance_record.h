@@ -24,6 +24,9 @@ inline constexpr char kTtlCheckTable = 'T';
 inline constexpr char kLastResortTable = 'L';
 inline constexpr char kRemovedTable = 'D';
 
+// So begins the note of a node's maintenance. A colon and a reason may follow.
+inline constexpr std::string_view kNodeMaintenance = "Maintenance mode is enabled for this node";
+
 // The parts of a key. None of them is empty or holds a zero byte.
 struct InstanceName {
   std::string_view name_space;

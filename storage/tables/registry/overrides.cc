@@ -60,8 +60,9 @@ RemovedInstanceRecord ParseRemoved(const TableValue& value) {
 
 // Otherwise a user could pass the limit on bytes with removed instances.
 Owned OwnedAfterRemoval(const RemovedInstanceRecord& removed) {
-  const size_t reasons =
-      removed.overrides().state().reason().size() + removed.overrides().maintenance().reason().size();
+  const InstanceOverrides& all = removed.overrides();
+  const size_t reasons = all.state().reason().size() + all.maintenance().reason().size() +
+                         all.host_maintenance().reason().size();
   return {removed.owner(), {.bytes = static_cast<int64_t>(2 * kPutOverhead + reasons)}};
 }
 
@@ -82,6 +83,8 @@ bool Decide(const internal::InstanceDrain& command, std::string_view user, Insta
         drain.set_author(overrides.drain().author());
         drain.set_reason(overrides.drain().reason());
       }
+      // A deployment's drain must not shorten Eureka's override.
+      if (overrides.drain().origin() == internal::ORIGIN_EUREKA) drain.set_origin(internal::ORIGIN_EUREKA);
       *overrides.mutable_drain() = std::move(drain);
     } else if (record->draining() && command.origin() == internal::ORIGIN_CAIRN && !command.note().empty()) {
       record->set_note(command.note());
@@ -100,10 +103,16 @@ bool Decide(const internal::InstanceStatus& command, std::string_view user, Inst
   }
   return ChangeOverrides(record, [&](InstanceOverrides& overrides) {
     if (command.origin() == internal::ORIGIN_CONSUL) {
-      *overrides.mutable_maintenance() = OverrideBy(command, user);
-      if (clears) overrides.clear_maintenance();
-      // Below level 15, a maintenance was a state.
-      if (clears && overrides.state().origin() == internal::ORIGIN_UNKNOWN) record->clear_set_state();
+      if (!clears) {
+        *(command.of_host() ? overrides.mutable_host_maintenance() : overrides.mutable_maintenance()) =
+            OverrideBy(command, user);
+        return;
+      }
+      command.of_host() ? overrides.clear_host_maintenance() : overrides.clear_maintenance();
+      // Below level 15, both kinds of maintenance were a state.
+      if (overrides.state().origin() == internal::ORIGIN_UNKNOWN &&
+          overrides.state().reason().starts_with(kNodeMaintenance) == command.of_host())
+        record->clear_set_state();
       return;
     }
     const bool is_own_api = command.origin() == internal::ORIGIN_CAIRN;
@@ -111,6 +120,7 @@ bool Decide(const internal::InstanceStatus& command, std::string_view user, Inst
     if (is_own_api && clears) {
       if (SetStateOf(*record) != command.state() && !command.note().empty()) record->set_note(command.note());
       overrides.clear_maintenance();
+      overrides.clear_host_maintenance();
     }
     record->set_set_state(command.state());
     *overrides.mutable_state() = OverrideBy(command, user);
@@ -130,8 +140,7 @@ bool Decide(const internal::InstanceEdit& command, std::string_view user, Instan
 
 void EndDecisions(const internal::InstanceRegistration& command, InstanceRecord* record) {
   if (command.relation() == internal::RELATION_AMENDS) return;
-  const bool is_unchanged =
-      command.relation() == internal::RELATION_SAME_RUN || command.relation() == internal::RELATION_REPEATS;
+  const bool is_unchanged = command.relation() == internal::RELATION_REPEATS;
   if (record->overrides().has_edit() && (!is_unchanged || record->overrides().edit().has_failed()))
     record->mutable_overrides()->clear_edited_fields();
   if (!record->draining()) return;
@@ -140,8 +149,7 @@ void EndDecisions(const internal::InstanceRegistration& command, InstanceRecord*
   // A drain from below level 15 may be Eureka's override.
   if (command.origin() == internal::ORIGIN_EUREKA && drain.origin() != internal::ORIGIN_CAIRN) return;
   record->set_draining(is_unchanged && !drain.has_failed() && drain.origin() != internal::ORIGIN_UNKNOWN);
-  if (record->draining() && command.relation() == internal::RELATION_REPEATS)
-    record->mutable_overrides()->mutable_drain()->set_was_repeated(true);
+  if (record->draining()) record->mutable_overrides()->mutable_drain()->set_was_repeated(true);
 }
 
 void UpdateOverrides(InstanceRecord* record) {
@@ -158,16 +166,17 @@ void UpdateOverrides(InstanceRecord* record) {
 }
 
 void RememberDecisions(std::string_view instance_key, const InstanceRecord& record, TableTxn* txn) {
-  if (!IsTakenOutByOwnApi(record) && !record.overrides().has_maintenance()) return;
+  if (!record.has_overrides()) return;
   RemovedInstanceRecord removed;
+  InstanceOverrides& lasting = *removed.mutable_overrides() = record.overrides();
+  lasting.clear_drain();
+  lasting.clear_edit();
+  lasting.clear_edited_fields();
+  if (!IsTakenOutByOwnApi(record)) lasting.clear_state();
+  if (lasting.ByteSizeLong() == 0) return;
+  if (lasting.has_state()) removed.set_set_state(record.set_state());
   removed.set_address(AddressInSpec(record));
   removed.set_owner(record.owner());
-  if (IsTakenOutByOwnApi(record)) {
-    removed.set_set_state(record.set_state());
-    *removed.mutable_overrides()->mutable_state() = record.overrides().state();
-  }
-  if (record.overrides().has_maintenance())
-    *removed.mutable_overrides()->mutable_maintenance() = record.overrides().maintenance();
   ForgetDecisions(instance_key, txn);
   txn->Put(Space::kSystem, RemovedKeyOf(instance_key), removed.SerializeAsString(),
            txn->GrantLease(kDecisionsOutlastRemovalS));

@@ -3,7 +3,8 @@
 //   state        Until it is cleared. An unhealthy one from cairn's own API outlasts a removal, and only that
 //                API replaces or clears it, so that a deploy tool cannot end it by accident.
 //   maintenance  Until it is ended, or Consul's API or a critical check removes the instance. It outlasts
-//                other removals, because an agent deregisters the services of its file when it stops.
+//                other removals, because an agent deregisters the services of its file when it stops. One
+//                that stands for the host's maintenance outlasts every removal.
 //   drain, edit  Until a removal, or a registration that may be a new run of the program: it differs from the
 //                last one, or the instance has failed since the decision. Eureka's override outlasts all of
 //                Eureka's registrations. returns.h can end a drain too.

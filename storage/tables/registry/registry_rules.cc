@@ -193,6 +193,15 @@ ClientError Report(const cairn::internal::InstanceReport& command, TableTxn* txn
   return ClientError::kOk;
 }
 
+ClientError MarkHost(const cairn::internal::HostMark& command, TableTxn* txn) {
+  InstanceChange change(RecordKey(command.key()), txn);
+  const ClientError error = change.Check(command.key().generation());
+  if (error != ClientError::kOk || change.record().host_is_out() == command.is_out()) return error;
+  change.record().set_host_is_out(command.is_out());
+  change.Put();
+  return ClientError::kOk;
+}
+
 ClientError EndLastResort(const InstanceKey& key, TableTxn* txn) {
   InstanceChange change(RecordKey(key), txn);
   const ClientError error = change.Check(key.generation());
@@ -255,6 +264,8 @@ ClientError ApplyToInstance(const RegistryCommand& command, const InstanceKey& k
       break;
     case RegistryCommand::kAddressTaken:
       return EndLastResort(key, txn);
+    case RegistryCommand::kHostMark:
+      return MarkHost(command.host_mark(), txn);
     case RegistryCommand::kHealthPlan:
     case RegistryCommand::kSteps:
     case RegistryCommand::CHANGE_NOT_SET:
@@ -333,6 +344,8 @@ const InstanceKey* InstanceNamedBy(const RegistryCommand& command) {
       return &command.expect_failures().key();
     case RegistryCommand::kAddressTaken:
       return &command.address_taken();
+    case RegistryCommand::kHostMark:
+      return &command.host_mark().key();
     case RegistryCommand::kHealthPlan:
     case RegistryCommand::kSteps:
     case RegistryCommand::CHANGE_NOT_SET:
@@ -370,7 +383,7 @@ void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit) {
   if (command.has_steps()) return;
   const InstanceKey* key = InstanceNamedBy(command);
   if (key == nullptr || command.has_check_result() || command.has_expect_failures() ||
-      command.has_address_taken())
+      command.has_address_taken() || command.has_host_mark())
     return visit({Need::Kind::kEverything});
   visit(Need::Service(internal::SERVICE_WRITE, key->namespace_(), key->service()));
 }

@@ -19,6 +19,7 @@ void EndRepeatedDrains(const std::string& prefix, TableTxn* txn) {
   for (const std::string& key : drained) {
     InstanceChange change(key, txn);
     change.record().set_draining(false);
+    change.record().set_note("it has registered since its drain, and too few other instances are healthy");
     change.Put();
   }
 }

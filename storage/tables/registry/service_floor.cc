@@ -27,9 +27,9 @@ constexpr uint32_t kLongestSlowReleaseS = 60;
 
 constexpr cairn::v1::InstanceState kNone = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
 
-// Somebody who was taken out by hand is not missed, nor is who has not begun.
+// Somebody who was taken out by hand or with its host is not missed, nor is who has not begun.
 bool IsCounted(const InstanceRecord& record) {
-  if (record.draining()) return false;
+  if (record.draining() || record.host_is_out()) return false;
   return SetStateOf(record) == kNone ? TrueState(record) != cairn::v1::INSTANCE_STATE_STARTING
                                      : IsHealthy(SetStateOf(record));
 }
@@ -128,7 +128,7 @@ void SetDelaysRecovery(const InstanceName& instance, bool delays, TableTxn* txn)
 bool CountsAsHealthy(const InstanceRecord& record) { return IsCounted(record) && IsTrulyHealthy(record); }
 
 bool IsOutByRepeatedDrain(const InstanceRecord& record) {
-  return record.overrides().drain().was_repeated() && IsTrulyHealthy(record);
+  return record.overrides().drain().was_repeated() && !record.host_is_out() && IsTrulyHealthy(record);
 }
 
 bool ServiceFloor::Concerns(const InstanceRecord* before, const InstanceRecord& after) {

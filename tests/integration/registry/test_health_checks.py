@@ -409,10 +409,12 @@ def test_recovery_is_shown_at_once_and_only_flapping_is_damped(shared_cluster, r
         check = registry.Check(id="alive", interval_ms=1000, failing_after=2, http=registry.HttpCheck())
         register(registry, calls, an_instance(registry, "flaps", "1", web.port, check))
         wait_for_state(registry, calls, "flaps", PASSING)
-        for status, state in ((500, CRITICAL), (200, PASSING)) * 2:
+        # The last instance of a service is never delayed. A held change would take a minute.
+        for status, state in ((500, CRITICAL), (200, PASSING)) * 3 + ((500, CRITICAL),):
             web.default_status = status
-            shown = wait_for_state(registry, calls, "flaps", state, timeout=30)[0]  # a held change takes a minute
-        for status in (500, 200, 500):
+            shown = wait_for_state(registry, calls, "flaps", state, timeout=30)[0]
+        register(registry, calls, an_instance(registry, "flaps", "2", web.port))
+        for status in (200, 500, 200):
             web.default_status = status
             before = len(web.asked)
             # The first may have begun before; two decide.

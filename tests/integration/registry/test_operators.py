@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import json
+import socket
 
 import pytest
 from harness import wait_until
@@ -89,15 +90,75 @@ def test_a_failure_or_a_change_lets_a_registration_end_a_drain_and_an_edit(clust
 def test_a_new_run_of_a_eureka_client_ends_a_drain_but_not_an_override(cluster, registry):
     eureka = Eureka(cluster.members[0])
     eureka.register("cart", "a", status="UP", lastDirtyTimestamp="1")
+    eureka.register("cart", "b", status="UP")
     registry.Drain(instance={"service": "cart", "id": "a"})
     assert eureka.status("PUT", "apps/CART/a/metadata?rack=7") == 200
     eureka.register("cart", "a", status="UP", lastDirtyTimestamp="1")
-    assert (healthy(registry, "cart"), eureka.instance("CART", "a")["metadata"]) == ([], {"rack": "7"})
+    assert (healthy(registry, "cart"), eureka.instance("CART", "a")["metadata"]) == (["b"], {"rack": "7"})
     eureka.register("cart", "a", status="UP", lastDirtyTimestamp="2")
-    assert (healthy(registry, "cart"), eureka.instance("CART", "a")["metadata"]) == (["a"], {})
+    assert (healthy(registry, "cart"), eureka.instance("CART", "a")["metadata"]) == (["a", "b"], {})
+    registry.Drain(instance={"service": "cart", "id": "a"})
     assert eureka.status("PUT", "apps/CART/a/status?value=OUT_OF_SERVICE") == 200
+    registry.Drain(instance={"service": "cart", "id": "a"}, note="deployment")
     eureka.register("cart", "a", status="UP", lastDirtyTimestamp="3")
-    assert healthy(registry, "cart") == []
+    assert healthy(registry, "cart") == ["b"]
+
+
+@pytest.mark.parametrize("is_first", [True, False])
+def test_a_sibling_whose_host_is_out_does_not_keep_a_repeated_drain(cluster, registry, is_first):
+    service, drained, maintained = f"pair-{is_first}", host(cluster, 10), host(cluster, 11)
+    for each in (drained, maintained):
+        each.register(service)
+    if is_first:
+        maintained.put("agent/maintenance?enable=true")
+    registry.Drain(instance={"service": service, "id": f"127.0.1.10/{service}"})
+    drained.register(service)
+    maintained.put("agent/maintenance?enable=true")
+    wait_until(lambda: healthy(registry, service) == [f"127.0.1.10/{service}"], PATIENCE_SECONDS, "the drain's end")
+    assert any("too few other" in event.cause for event in registry.History(service=service).events)
+    maintained.put("agent/maintenance?enable=false")
+
+
+def test_without_a_right_on_the_node_both_kinds_of_maintenance_are_independent_too(server):
+    with secured(server) as cluster:
+        cluster.user("ann")
+        grant(cluster.root, "ann", "service write", "default", "web")
+        consul = host(cluster, 12, **basic("ann"))
+        consul.register("web")
+        for first, second in (("", "service/"), ("service/", "")):
+            paths = [f"agent/{kind}maintenance{'/web' if kind else ''}?enable=" for kind in (first, second)]
+            for path in (paths[0] + "true", paths[1] + "true", paths[1] + "false"):
+                consul.put(path)
+            assert healthy(cluster.root.Registry, "web") == []
+            consul.put(paths[0] + "false")
+            assert healthy(cluster.root.Registry, "web") == ["127.0.1.12/web"]
+        consul.put("agent/maintenance?enable=true")
+        consul.put("agent/service/deregister/web")
+        consul.register("web")
+        assert healthy(cluster.root.Registry, "web") == [], "a reboot ends nothing"
+
+
+def test_one_holder_remains_of_an_id_that_several_requests_claim_at_once(cluster):
+    members = [ConsulApi(endpoint, "127.0.1.13") for endpoint in cluster.endpoints]
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        for turn in range(10):
+            check = {"CheckID": f"check-{turn}", "TTL": "1h"}
+            calls = [pool.submit(api.register, f"named-{at}", ID=f"id-{turn}") for at, api in enumerate(members)]
+            calls += [pool.submit(api.register, f"s-{turn}-{at}", Check=check) for at, api in enumerate(members)]
+            assert [call.result() for call in calls] == [None] * 6
+    checks = [each["CheckID"] for each in members[0].get("health/node/127.0.1.13")]
+    assert [checks.count(f"check-{turn}") for turn in range(10)] == [1] * 10
+    ids = [each["ServiceID"] for at in range(3) for each in members[0].get(f"catalog/service/named-{at}")]
+    assert sorted(ids) == [f"id-{turn}" for turn in range(10)]
+
+
+def test_the_last_of_two_external_checks_with_one_id_counts(cluster):
+    consul, node = host(cluster, 14), {"Node": "external", "Address": "10.0.0.9"}
+    for name in "ab":
+        consul.put("catalog/register", node | {"Service": {"Service": name}})
+    for _ in range(3):
+        consul.put("catalog/register", node | {"Checks": [{"Name": "up", "ServiceID": name} for name in "ab"]})
+        assert [each["ServiceID"] for each in consul.get("health/node/external") if each["CheckID"] == "up"] == ["b"]
 
 
 def test_deploy_tools_end_only_their_own_decisions(cluster, registry):
@@ -186,14 +247,20 @@ def test_hosts_behind_an_unknown_proxy_do_not_replace_each_other(cluster):
 
     first, second = (host(cluster, 6, **{"X-Forwarded-For": client}) for client in ("10.0.0.1", "10.0.0.2"))
     assert [status(first, "named"), status(second, "named"), status(second, "named", Address="b")] == [200, 400, 400]
+    first.put("agent/service/maintenance/named?enable=true")
+    assert (status(second, "named"), second.ask("PUT", "agent/service/deregister/named").status) == (400, 400)
     assert [status(first, "named", Address="a"), status(second, "named", Address="a")] == [200, 200], "one host"
+    second.put("agent/service/deregister/named")
 
     plain = host(cluster, 7)
-    assert [status(plain, "checked", Address=address, Check=PASSING_TTL) for address in "ab"] == [200, 400]
-    plain.put("agent/check/fail/service:checked")
-    assert status(plain, "checked", Address="b", Check=PASSING_TTL) == 200, "the program has moved"
-    assert [status(plain, "own", Address=address, Check=PASSING_TTL) for address in ("", "a")] == [200, 200]
-    assert [status(plain, "unchecked", Address=address) for address in "ab"] == [200, 200]
+    with socket.create_server(("127.0.0.2", 0)) as program:
+        check = {"TCP": f"localhost:{program.getsockname()[1]}", "Interval": "1s"}
+        assert status(plain, "checked", Address="127.0.0.2", Check=check) == 200
+        wait_until(lambda: plain.service_ids("checked?passing"), PATIENCE_SECONDS, "its check")
+        assert status(plain, "checked", Address="127.0.0.3", Check=check) == 400
+    wait_until(lambda: status(plain, "checked", Address="127.0.0.3", Check=check) == 200, PATIENCE_SECONDS, "the move")
+    for name, fields in (("renewed", {"Check": PASSING_TTL}), ("unchecked", {})):
+        assert [status(plain, name, Address=address, **fields) for address in "ab"] == [200, 200], "it has moved"
 
 
 def test_an_index_from_another_cluster_is_answered_at_once(cluster):

@@ -212,19 +212,20 @@ def test_late_heartbeat_revives(shared_cluster, registry):
         assert not shown.expired and shown.state == PASSING
 
 
-def test_a_ttl_that_runs_out_again_and_again_is_shown_once_a_minute(shared_cluster, registry):
+def test_a_ttl_that_runs_out_again_and_again_fails_at_once_and_returns_late(shared_cluster, registry):
     with connect_all(registry, shared_cluster) as members:
         register(registry, members[0], instance(registry, "flaps", "a", ttl_s=2, remove_after_s=600))
+        register(registry, members[0], instance(registry, "flaps", "sibling", address="10.0.0.2"))
 
         def expired():
             shown = discover(registry, members[1], "flaps").instances[0]
             return shown if shown.expired else None
 
         assert wait_until(expired, 30, "the TTL to run out").state == CRITICAL
-        for state in (CRITICAL, PASSING):  # the third expiry is the fifth change
+        for state in (PASSING, PASSING, CRITICAL):  # the third return is the sixth change
             assert heartbeat(registry, members[2], "flaps", ("a", 0)) == []
-            assert discover(registry, members[1], "flaps").instances[0].state == PASSING
-            assert wait_until(expired, 30, "the TTL to run out once more").state == state
+            assert discover(registry, members[1], "flaps").instances[0].state == state
+            assert wait_until(expired, 30, "the TTL to run out once more").state == CRITICAL
 
 
 def test_bad_input_is_refused_with_what_to_do(shared_cluster, registry):

@@ -93,9 +93,10 @@ void AgentRegistrations::RegisterCheck(const HttpRequest& request, HttpReply rep
 
 void AgentRegistrations::DeregisterService(const HttpRequest& request, HttpReply reply) {
   InstanceChanges::RunOnServiceInPath(options_, request, std::move(reply),
-                                      [](InstanceChanges& changes, const Instance& service) {
+                                      [client = options_->callers.ClientOfUnknownProxy(request)](
+                                          InstanceChanges& changes, const Instance& service) {
                                         changes.Remove(service);
-                                        return absl::OkStatus();
+                                        return CheckRemovalByClient(client, service);
                                       });
 }
 

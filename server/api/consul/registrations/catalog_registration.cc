@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -102,7 +103,11 @@ absl::Status CatalogRegistrations::PlanCatalog(const ConsulJson& body, InstanceC
   if (IsNodeIdTaken(*options_->registry, node.node, request->details.id)) request->details.id.clear();
 
   std::map<std::string, ExternalChecks> checks;  // by service ID
-  for (const ExternalCheck& check : request->checks) checks[check.service_id].push_back(check);
+  std::set<std::string> ids;  // A node has one check for each id, and the last one counts, as in Consul.
+  for (auto check = request->checks.rbegin(); check != request->checks.rend(); ++check) {
+    if (ids.insert(check->id).second) checks[check->service_id].push_back(*check);
+  }
+  for (auto& [id, of_service] : checks) std::ranges::reverse(of_service);
   const ConsulPlace record{kConsulNodes, node.node, InstanceIdOf(node.node, "")};
   // A caller who may not write the node's record can still register services and their checks on the node.
   const bool has_node_checks = checks.contains("");

@@ -1,6 +1,7 @@
 #include "server/api/consul/registrations/instance_changes.h"
 
 #include <algorithm>
+#include <memory>
 
 #include "google/protobuf/util/message_differencer.h"
 #include "server/api/consul/shared/consul_checks.h"
@@ -29,15 +30,43 @@ bool IsBareNode(const Instance& instance) {
 
 void InstanceChanges::Run(const ConsulOptionsPtr& options, const Caller& caller,
                           absl::AnyInvocable<absl::Status(InstanceChanges&)> planner, ConsulFinished done) {
-  auto write_plan = [options, caller, planner = std::move(planner)](InstancePlan* plan) mutable {
+  const auto owners = std::make_shared<Owners>();
+  auto write_plan = [options, caller, owners, planner = std::move(planner)](InstancePlan* plan) mutable {
     plan->origin = internal::ORIGIN_CONSUL;
     InstanceChanges changes(options, caller, *plan);
     absl::Status status = planner(changes);
-    // This comes last, because one request can change both the new and the former holder of an id.
-    for (const auto& [owner, takes_service_id] : changes.owners_) changes.TakeNames(owner, takes_service_id);
+    // This comes last, because one request can change both the new and the former holder of an id. The
+    // planned form lacks the ids that an owner has lost already, so two owners never take an id from each
+    // other.
+    for (const auto& [owner, takes_service_id] : changes.owners_) {
+      Instance planned = changes.PlannedFormOf(owner);
+      planned.clear_generation();
+      changes.TakeNames(planned, takes_service_id);
+    }
+    *owners = std::move(changes.owners_);
     return status;
   };
-  options->registry->Change(caller, std::move(write_plan), std::move(done));
+  auto look_again = [options, caller, owners, done = std::move(done)](const absl::Status& status) mutable {
+    InstancePlan trial;
+    if (status.ok()) InstanceChanges(options, caller, trial).TakeNamesAgain(*owners);
+    if (trial.steps.empty()) return done(status);
+    Run(
+        options, caller,
+        [owners](InstanceChanges& changes) {
+          changes.TakeNamesAgain(*owners);
+          return absl::OkStatus();
+        },
+        std::move(done));
+  };
+  options->registry->Change(caller, std::move(write_plan), std::move(look_again));
+}
+
+void InstanceChanges::TakeNamesAgain(const Owners& owners) {
+  for (const auto& [owner, takes_service_id] : owners) {
+    const CatalogInstancePtr stored = options_.registry->FindInstance(
+        IsConsulNode(owner) ? kConsulNodes : "default", owner.service(), owner.id());
+    if (stored != nullptr) TakeNames(stored->whole(), takes_service_id);
+  }
 }
 
 void InstanceChanges::RunOnServiceInPath(
@@ -129,6 +158,7 @@ bool InstanceChanges::IsRegistered(const Instance& wanted, const ConsulInstances
 
 void InstanceChanges::TakeNames(const Instance& owner, bool takes_service_id) {
   const auto take = [&](const Instance& one) {
+    if (owner.generation() != 0 && one.generation() > owner.generation()) return true;
     const bool loses_id = takes_service_id && one.id() == owner.id();
     // Another user's service keeps its ids, and both services then have them.
     if (IsSameInstance(one, owner) || !(loses_id || TakesCheckOf(owner, one)) ||
@@ -182,8 +212,8 @@ absl::Status InstanceChanges::RemoveCheck(const std::string& node, const std::st
                });
 }
 
-void InstanceChanges::Maintain(const Instance& service, const std::string& note) {
-  plan_.Add(InstanceStep::Kind::kSetState, service,
+void InstanceChanges::Maintain(const Instance& service, const std::string& note, bool for_host) {
+  plan_.Add(for_host ? InstanceStep::Kind::kSetStateForHost : InstanceStep::Kind::kSetState, service,
             note.empty() ? v1::INSTANCE_STATE_UNSPECIFIED : v1::INSTANCE_STATE_CRITICAL, note);
 }
 

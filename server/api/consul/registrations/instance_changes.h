@@ -43,21 +43,27 @@ class InstanceChanges {
   absl::Status RemoveCheck(const std::string& node, const std::string& check);
   void Remove(const v1::Instance& instance) { plan_.Add(InstanceStep::Kind::kRemove, instance); }
   // An empty note ends the maintenance.
-  void Maintain(const v1::Instance& service, const std::string& note);
+  void Maintain(const v1::Instance& service, const std::string& note, bool for_host = false);
 
   bool has_older_members() const { return plan_.has_older_members; }
   const Caller& caller() const { return caller_; }
   const NodeLookup& lookup() const { return lookup_; }
 
  private:
+  using Owners = std::vector<std::pair<v1::Instance, bool>>;  // the arguments for TakeNames()
+
   InstanceChanges(const ConsulOptionsPtr& options, const Caller& caller, InstancePlan& plan)
       : options_(*options), lookup_(options), caller_(caller), plan_(plan) {}
 
   absl::Status Put(const ConsulPlace& place, Edit edit, bool is_registration);
   // True only if registering `wanted` would certainly change nothing.
   bool IsRegistered(const v1::Instance& wanted, const ConsulInstances& known) const;
-  // Removes the service that had the owner's ID, and renames the checks that had its checks' ids.
+  // Removes the service that had the owner's ID, and renames the checks that had its checks' ids. An owner
+  // with a generation takes them only from older instances.
   void TakeNames(const v1::Instance& owner, bool takes_service_id);
+  // Two requests can give one id to different instances at the same time, and neither plan sees the other.
+  // So the registered instances look again, and the later one wins.
+  void TakeNamesAgain(const Owners& owners);
   // Returns the instance without an operator's edit.
   v1::Instance Unedited(v1::Instance stored) const;
   // Returns the plan's registration of a stored instance. If there is none, it adds one that changes nothing.
@@ -67,7 +73,7 @@ class InstanceChanges {
   const NodeLookup lookup_;
   const Caller& caller_;
   InstancePlan& plan_;
-  std::vector<std::pair<v1::Instance, bool>> owners_;  // the arguments for TakeNames()
+  Owners owners_;
 };
 
 }  // namespace cairn::server

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "server/api/consul/registrations/instance_changes.h"
 #include "server/api/consul/shared/consul_query.h"
+#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
 namespace {
@@ -22,7 +23,7 @@ absl::StatusOr<std::string> MaintenanceNoteOf(const HttpRequest& request, bool o
   if (!on) return std::string();
   const std::string* reason = request.Query("reason");
   const bool has_reason = reason != nullptr && !reason->empty();
-  if (of_node) return NoteOf(std::string(kNodeMaintenance) + (has_reason ? ": " + *reason : ""));
+  if (of_node) return NoteOf(std::string(storage::kNodeMaintenance) + (has_reason ? ": " + *reason : ""));
   return has_reason ? NoteOf(*reason) : "Maintenance mode is enabled for this service";
 }
 
@@ -49,8 +50,10 @@ absl::Status PlanNodeMaintenance(const ConsulOptionsPtr& options, const ConsulCa
   const bool marks_each = !writes_record || changes.has_older_members();  // Those read only the marks.
   // An agent's file can have services of other namespaces too.
   options->registry->VisitNode("", node.node, [&](const Instance& service) {
-    const bool is_out = service.set_state() == v1::INSTANCE_STATE_CRITICAL;
-    if (note.empty() ? IsInNodeMaintenance(service) : marks_each && !is_out) changes.Maintain(service, note);
+    // Below level 15, the mark would replace a state.
+    const bool is_out = changes.has_older_members() && service.set_state() != v1::INSTANCE_STATE_UNSPECIFIED;
+    if (note.empty() ? IsInNodeMaintenance(service) : marks_each && !is_out)
+      changes.Maintain(service, note, /*for_host=*/true);
     return true;
   });
   if (!writes_record) return absl::OkStatus();

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/names/consul_host.h"
-#include "server/api/consul/shared/external_checks.h"
 #include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
@@ -13,9 +12,14 @@ namespace {
 
 constexpr char kProxyClientKey[] = "consul-proxy-client";
 
-// A check has shown that its program lives, whatever an operator has decided.
-bool PassesItsChecks(const v1::Instance& holder) {
-  return !std::ranges::all_of(holder.checks(), IsExternalCheck) &&
+// These two ignore what an operator has decided.
+bool HasCriticalCheck(const v1::Instance& holder) {
+  return std::ranges::count(holder.check_status(), v1::INSTANCE_STATE_CRITICAL, &v1::CheckStatus::state) > 0;
+}
+
+// A TTL check proves nothing about an address, because the caller itself may renew it.
+bool AnswersAtItsAddress(const v1::Instance& holder) {
+  return !std::ranges::all_of(holder.checks(), &v1::Check::has_ttl) &&
          std::ranges::all_of(holder.check_status(), storage::IsHealthy, &v1::CheckStatus::state);
 }
 
@@ -38,11 +42,11 @@ std::function<absl::Status(const v1::Instance&)> GuardOtherHosts(const HttpReque
                                                  " has this ID: deregister it or choose another ID"));
         }
         const std::string holders_client = MetaOf(holder, kProxyClientKey);
-        const bool is_of_other_host = !client.empty() && !holders_client.empty()
-                                          ? client != holders_client && (moves || address == sender) &&
-                                                holder.state() != v1::INSTANCE_STATE_CRITICAL
-                                          : !is_of_agent && moves && address != sender &&
-                                                holder.address() != sender && PassesItsChecks(holder);
+        const bool is_of_other_host =
+            !client.empty() && !holders_client.empty()
+                ? client != holders_client && (moves || address == sender) && !HasCriticalCheck(holder)
+                : !is_of_agent && moves && address != sender && holder.address() != sender &&
+                      AnswersAtItsAddress(holder);
         if (!is_of_other_host) return absl::OkStatus();
         return absl::InvalidArgumentError(
             absl::StrCat("a live service at ", holders_client.empty() ? holder.address() : holders_client,
@@ -51,6 +55,16 @@ std::function<absl::Status(const v1::Instance&)> GuardOtherHosts(const HttpReque
                          "or let the proxy send X-Forwarded-For and add it to --consul-proxies. If the "
                          "service has moved, deregister it first"));
       };
+}
+
+absl::Status CheckRemovalByClient(const std::string& client, const v1::Instance& holder) {
+  const std::string holders_client = MetaOf(holder, kProxyClientKey);
+  if (client.empty() || holders_client.empty() || client == holders_client || HasCriticalCheck(holder))
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("the host ", holders_client,
+                   " has registered this ID through the same proxy: deregister it from "
+                   "there, or by catalog/deregister"));
 }
 
 }  // namespace cairn::server

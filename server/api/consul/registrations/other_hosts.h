@@ -9,6 +9,7 @@
 #define CAIRN_SERVER_API_CONSUL_REGISTRATIONS_OTHER_HOSTS_H_
 
 #include <functional>
+#include <string>
 
 #include "absl/status/status.h"
 #include "server/api/consul/shared/callers.h"
@@ -19,6 +20,10 @@ namespace cairn::server {
 std::function<absl::Status(const v1::Instance& holder)> GuardOtherHosts(const HttpRequest& request,
                                                                         const ConsulCallers& callers,
                                                                         v1::Instance* instance);
+
+// Refuses a deregistration through an unknown proxy if another of its clients has registered the service. A
+// host whose registration was refused still deregisters when it stops. `client` is ClientOfUnknownProxy().
+absl::Status CheckRemovalByClient(const std::string& client, const v1::Instance& holder);
 
 }  // namespace cairn::server
 

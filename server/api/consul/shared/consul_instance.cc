@@ -316,8 +316,10 @@ bool HasDecision(const Instance& instance, cairn::v1::InstanceDecision::Kind kin
 
 bool IsInNodeMaintenance(const Instance& instance) {
   return std::ranges::any_of(instance.decisions(), [](const cairn::v1::InstanceDecision& decision) {
-    return decision.kind() != cairn::v1::InstanceDecision::KIND_DRAIN &&
-           decision.reason().starts_with(kNodeMaintenance);
+    // Below level 15, it is a state.
+    return decision.kind() == cairn::v1::InstanceDecision::KIND_HOST_MAINTENANCE ||
+           (decision.kind() == cairn::v1::InstanceDecision::KIND_STATE &&
+            decision.reason().starts_with(storage::kNodeMaintenance));
   });
 }
 

@@ -76,6 +76,19 @@ TEST_F(OverridesTest, AnOldStateKeepsItsReasonAndEndsThroughEachApiOrByARemoval)
   EXPECT_THAT(tables_.leases, testing::IsEmpty());
 }
 
+TEST_F(OverridesTest, AnOldMaintenanceOfTheHostAndANewOneOfTheServiceEndApart) {
+  RegistryCommand end_of_hosts = StatusCommand("1", kNone);
+  end_of_hosts.mutable_set_status()->set_of_host(true);
+  Do(StatusCommand("1", kCritical, std::string(kNodeMaintenance)));
+  Do(StatusCommand("1", kNone), ORIGIN_CONSUL);
+  EXPECT_EQ(Shown().state(), kCritical);
+  Do(StatusCommand("1", kCritical, "disk"), ORIGIN_CONSUL);
+  Do(end_of_hosts, ORIGIN_CONSUL);
+  EXPECT_EQ(Shown().note(), "disk");
+  Do(StatusCommand("1", kNone), ORIGIN_CONSUL);
+  EXPECT_EQ(Shown().state(), kPassing);
+}
+
 TEST_F(OverridesTest, ARemovedInstancesStateCountsForItsOwnerAndEndsAfterAWeek) {
   const Holdings with_instance = HeldByAnn();
   Do(DeregisterCommand("1"));
