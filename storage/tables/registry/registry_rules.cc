@@ -362,10 +362,7 @@ ClientError ApplyRegistryCommand(const RegistryCommand& command, TableTxn* txn, 
   CAIRN_CHECK(key != nullptr) << "a command of the registry is of an unknown kind";
   if (!HasNames(*key)) return ClientError::kInstanceInvalid;
   const ClientError error = ApplyToInstance(command, *key, user, txn, result);
-  const bool is_of_drain =
-      command.has_drain() || command.register_().relation() == internal::RELATION_REPEATS;
-  if (error == ClientError::kOk)
-    ReturnNeededInstances({key->namespace_(), key->service(), key->id()}, is_of_drain, txn);
+  if (error == ClientError::kOk) ReturnNeededInstances({key->namespace_(), key->service(), key->id()}, txn);
   return error;
 }
 
@@ -373,8 +370,7 @@ void ExpireInstances(std::span<const std::string> keys, TableTxn* txn) {
   for (const std::string& key : keys) {
     ExpireRecord(key, txn);
     const std::string instance_key = InstanceKeyOfLeased(key);
-    if (InstanceName name; ParseInstanceKey(instance_key, &name))
-      ReturnNeededInstances(name, /*is_of_drain=*/false, txn);
+    if (InstanceName name; ParseInstanceKey(instance_key, &name)) ReturnNeededInstances(name, txn);
   }
 }
 

@@ -26,8 +26,8 @@ void EndRepeatedDrains(const std::string& prefix, TableTxn* txn) {
 
 }  // namespace
 
-void ReturnNeededInstances(const InstanceName& changed, bool is_of_drain, TableTxn* txn) {
-  const internal::ServiceCount count = CountOfService(changed, txn, /*may_scan=*/is_of_drain);
+void ReturnNeededInstances(const InstanceName& changed, TableTxn* txn) {
+  const internal::ServiceCount count = CountOfService(changed, txn);
   if (count.repeated_drains() > count.healthy()) {
     EndRepeatedDrains(InstancePrefix(changed.name_space, changed.service), txn);
   } else if (count.delays_recovery() && count.healthy() == 0) {

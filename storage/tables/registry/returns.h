@@ -13,10 +13,8 @@
 
 namespace cairn::storage {
 
-// Call it after each change of an instance, when no InstanceChange of its service exists any more. No
-// service is counted in a registry's first seconds, so `is_of_drain` marks the rare changes that are worth a
-// scan.
-void ReturnNeededInstances(const InstanceName& changed, bool is_of_drain, TableTxn* txn);
+// Call it after each change of an instance, when no InstanceChange of its service exists any more.
+void ReturnNeededInstances(const InstanceName& changed, TableTxn* txn);
 
 }  // namespace cairn::storage
 

@@ -101,18 +101,10 @@ bool Equal(const ServiceCount& a, const ServiceCount& b) {
 
 }  // namespace
 
-ServiceCount CountOfService(const InstanceName& instance, TableTxn* txn, bool may_scan) {
+ServiceCount CountOfService(const InstanceName& instance, TableTxn* txn) {
   ServiceCount count;
-  if (const auto stored =
-          txn->Get(Space::kSystem, ServiceCountKeyOf(instance.name_space, instance.service))) {
+  if (const auto stored = txn->Get(Space::kSystem, ServiceCountKeyOf(instance.name_space, instance.service)))
     CAIRN_CHECK(count.ParseFromString(*stored->bytes)) << "a stored count does not parse";
-  } else if (may_scan) {
-    txn->Visit(Space::kSystem, InstancePrefix(instance.name_space, instance.service),
-               [&count](std::string_view, const TableValue& value) {
-                 Add(ParseInstanceRecord(value), 1, &count);
-                 return true;
-               });
-  }
   return count;
 }
 
@@ -172,10 +164,10 @@ void ServiceFloor::EndSlowRelease(std::string_view count_key, TableTxn* txn) {
 ServiceFloor::ServiceFloor(std::string_view instance_key, TableTxn* txn)
     : txn_(txn), instance_key_(instance_key) {
   const std::optional<cairn::internal::HealthPlan> plan = CurrentHealthPlan(txn);
-  if (!plan.has_value()) return;
+  if (!plan.has_value() && txn->level() < Level::kSafeChoices) return;
   counts_ = true;
-  last_resort_ = plan->last_resort();
-  floor_percent_ = plan->floor_percent();
+  last_resort_ = plan.has_value() && plan->last_resort();
+  floor_percent_ = plan.has_value() ? plan->floor_percent() : 0;
   InstanceName name;
   CAIRN_CHECK(ParseInstanceKey(instance_key, &name)) << "no key of an instance";
   name_space_ = name.name_space;
@@ -201,7 +193,13 @@ void ServiceFloor::Expect(ServiceCount::Expected expected, uint32_t seconds) {
 }
 
 ServiceCount ServiceFloor::Count() const {
-  return CountOfService({name_space_, service_, {}}, txn_, /*may_scan=*/true);
+  ServiceCount count;
+  txn_->Visit(Space::kSystem, InstancePrefix(name_space_, service_),
+              [&count](std::string_view, const TableValue& value) {
+                Add(ParseInstanceRecord(value), 1, &count);
+                return true;
+              });
+  return count;
 }
 
 bool ServiceFloor::HasInstances() const {

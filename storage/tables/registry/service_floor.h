@@ -22,7 +22,7 @@
 //
 // How many instances of a service there are and are truly healthy stands in a record of its own
 // (ServiceCount), so that a change costs the same however many there are. Before there is a plan nothing is
-// counted or held.
+// held, and below level 15 nothing is counted.
 //
 // Thread safety: none; the store's thread, while it applies.
 #ifndef CAIRN_STORAGE_TABLES_REGISTRY_SERVICE_FLOOR_H_
@@ -39,10 +39,8 @@
 
 namespace cairn::storage {
 
-// If the instance's service has no stored count, all is 0, unless `may_scan` allows reading all its
-// instances.
-cairn::internal::ServiceCount CountOfService(const InstanceName& instance, TableTxn* txn,
-                                             bool may_scan = false);
+// All is 0 if the instance's service is not counted.
+cairn::internal::ServiceCount CountOfService(const InstanceName& instance, TableTxn* txn);
 // The service must be counted, and have no ServiceFloor at present.
 void SetDelaysRecovery(const InstanceName& instance, bool delays, TableTxn* txn);
 // True if the instance is among ServiceCount.healthy, or among ServiceCount.repeated_drains.
@@ -89,7 +87,7 @@ class ServiceFloor {
 
   TableTxn* const txn_;
   const std::string_view instance_key_;
-  bool counts_ = false;  // there is a plan
+  bool counts_ = false;
   bool last_resort_ = false;
   bool has_witness_ = false;        // This change shows life of an instance that was not held.
   bool lost_last_healthy_ = false;  // by this change, and through a failure

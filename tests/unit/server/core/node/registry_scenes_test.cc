@@ -217,8 +217,9 @@ TEST_F(RegistryScenesTest, EveryMemberHearsTheSameChangesAtTheSameRevisions) {
   }
   Do(storage::DeregisterCommand("3"));
   RunFor(absl::Seconds(5 * kTtl));
-  // Each expiry has two phases, and writes and deletes one count of changes.
-  EXPECT_EQ(listeners[0].heard.size(), 10 + 1 + 9 * 4u);
+  // Each expiry has two phases, and writes and deletes one count of changes. Each change of an instance
+  // also changes the count of its service.
+  EXPECT_EQ(listeners[0].heard.size(), 2 * (10 + 1) + 9 * 6u);
   EXPECT_EQ(listeners[1].heard, listeners[0].heard);
   EXPECT_EQ(listeners[2].heard, listeners[0].heard);
   for (size_t i = 0; i < 3; ++i) members_[i]->node().RemoveSystemListener(&listeners[i]);

@@ -20,7 +20,6 @@ using internal::ORIGIN_EUREKA;
 class OverridesTest : public testing::Test {
  protected:
   OverridesTest() {
-    Do(PlanCommand(1));
     for (const char* id : {"1", "sibling"}) Do(RegisterCommand(id, 0));
   }
 
