@@ -17,7 +17,9 @@ def test_a_lack_of_ports_delays_checks_and_a_lack_of_addresses_fails_them(own_ne
 
     def register(name, address):
         check = {"id": "open", "tcp": {}, "port": live.getsockname()[1], "interval_ms": 1000, "failing_after": 1}
-        cluster.root.Registry.Register(instances=[{"service": "web", "id": name, "address": address, "checks": [check]}])
+        cluster.root.Registry.Register(
+            instances=[{"service": "web", "id": name, "address": address, "checks": [check]}]
+        )
 
     subprocess.run(["ip", "-6", "address", "flush", "dev", "lo"], check=True)
     with AuthCluster(server) as cluster, socket.create_server(("127.0.0.1", 0), backlog=1000) as live:
