@@ -1,6 +1,7 @@
 #include "server/api/consul/shared/blocking_query.h"
 
 #include "absl/strings/str_cat.h"
+#include "common/check.h"
 
 namespace cairn::server {
 
@@ -19,7 +20,7 @@ void BlockingQuery::Start(const ConsulQuery& query, HttpReply reply) {
   const auto owner = std::make_shared<std::shared_ptr<BlockingQuery>>(shared_from_this());
   owner_ = owner;
   reply.WhenGone([owner] {
-    if (const auto self = *owner) self->TakeReply();
+    if (const auto self = std::exchange(*owner, nullptr)) self->TakeReply();
   });
   reply_.emplace(std::move(reply));
   timer_ =
@@ -49,6 +50,7 @@ void BlockingQuery::RequireQuorum() {
 
 HttpReply BlockingQuery::TakeReply() {
   if (const auto owner = owner_.lock()) owner->reset();
+  CAIRN_CHECK(reply_.has_value()) << "a blocking query ends twice";
   HttpReply reply = *std::move(reply_);
   reply_.reset();
   return reply;

@@ -265,7 +265,7 @@ TEST_F(EtcdDoorTest, TheRegistrysRecordsAndLeasesAreNotThereForClients) {
   etcdserverpb::DeleteRangeResponse wiped;
   ASSERT_TRUE(Call(*kv_, &KV::Stub::DeleteRange, wipe, &wiped).ok());
   EXPECT_EQ(wiped.deleted(), 0);
-  OnLoop([&] { EXPECT_EQ(kernel_->store().system_key_count(), 1u); });
+  OnLoop([&] { EXPECT_EQ(kernel_->store().system_key_count(), 2u) << "the instance and its count"; });
 }
 
 class KeepAliveTest : public EtcdDoorTest {
