@@ -34,7 +34,8 @@ set(services proto/etcd/auth.proto proto/etcd/rpc.proto proto/cairn/v1/access.pr
     proto/cairn/v1/config.proto proto/cairn/v1/registry.proto proto/cairn/v1/xds.proto proto/cairn/v1/zookeeper.proto)
 set(client_messages proto/etcd/authpb.proto proto/etcd/kv.proto ${services})
 file(GLOB internal_messages CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} internal/*.proto)
-list(REMOVE_ITEM internal_messages proto/internal/gossip.proto proto/internal/member_set.proto)
+list(REMOVE_ITEM internal_messages proto/internal/consul_agent.proto proto/internal/gossip.proto
+     proto/internal/member_set.proto)
 set(server_messages proto/cairn/v1/overview.proto proto/etcd/election.proto proto/etcd/lock.proto
     proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto ${internal_messages}
     proto/xds/envoy.proto)
@@ -78,11 +79,15 @@ cairn_library(cairn_gossip_messages SEPARATE ${gossip_sources} LINK protobuf::li
 # The same holds for the few files that use these.
 cairn_generate(member_set_sources PROTOS proto/internal/member_set.proto)
 cairn_library(cairn_member_set_messages WARM SEPARATE ${member_set_sources} LINK protobuf::libprotobuf)
+cairn_generate(consul_agent_sources PROTOS proto/internal/consul_agent.proto)
+cairn_library(cairn_consul_agent_messages WARM SEPARATE ${consul_agent_sources} LINK cairn_messages)
 
-# A project that embeds only the client library needs neither of them.
-set_target_properties(cairn_gossip_messages cairn_member_set_messages PROPERTIES EXCLUDE_FROM_ALL ON)
+# A project that embeds only the client library needs none of them.
+set_target_properties(cairn_consul_agent_messages cairn_gossip_messages cairn_member_set_messages
+                      PROPERTIES EXCLUDE_FROM_ALL ON)
 
 if(CAIRN_SANITIZE MATCHES address)
+  target_link_libraries(cairn_consul_agent_messages PRIVATE cairn_uninstrumented)
   target_link_libraries(cairn_member_set_messages PRIVATE cairn_uninstrumented)
   target_link_libraries(cairn_gossip_messages PRIVATE cairn_uninstrumented)
   target_link_libraries(cairn_messages PRIVATE cairn_uninstrumented)
@@ -90,7 +95,8 @@ endif()
 
 # For whatever includes messages without linking them: precompiled headers.
 add_custom_target(cairn_proto_headers DEPENDS ${message_sources} ${service_sources} ${gossip_sources}
-                                              ${member_set_sources})
+                                              ${member_set_sources} ${consul_agent_sources})
+add_dependencies(cairn_consul_agent_messages cairn_proto_headers)
 add_dependencies(cairn_member_set_messages cairn_proto_headers)
 add_dependencies(cairn_gossip_messages cairn_proto_headers)
 add_dependencies(cairn_messages cairn_proto_headers)

@@ -78,6 +78,7 @@ std::string_view DnsResponder::Respond(std::string_view message, DnsTransport tr
       answer.code = query.opcode == kQueryOpcode ? DnsCode::kFormatError : DnsCode::kNotImplemented;
       break;
     case DnsQuery::Verdict::kQuery: {
+      source_.UpdateDatacenter(&options_.datacenter);
       const DnsSubject subject = ParseDnsName(query.name, options_.domain, options_.datacenter);
       if (query.opcode != kQueryOpcode) {
         answer.code = DnsCode::kNotImplemented;
@@ -88,6 +89,9 @@ std::string_view DnsResponder::Respond(std::string_view message, DnsTransport tr
       } else if (subject.kind == DnsSubject::Kind::kOutside) {
         answer.code = DnsCode::kRefused;
         if (std::optional<DnsAnswer> reverse = ReverseAnswer(query)) answer = *std::move(reverse);
+      } else if (source_.Fetch(subject) && may_wait) {
+        lacks_host_ = true;
+        return {};
       } else if (!options_.serving() || !source_.Knows(subject)) {
         answer.code = DnsCode::kServerFailure;
       } else if (subject.kind == DnsSubject::Kind::kService) {

@@ -59,7 +59,8 @@ class DnsResponder {
 
   // The answer to one message; empty: none is sent. Valid until the next call.
   std::string_view Respond(std::string_view message, DnsTransport transport, bool may_wait = false);
-  // With `may_wait`: true if the last answer is empty because a host is being looked up. Ask again soon.
+  // With `may_wait`: true if the last answer is empty because a host or a service is being looked up.
+  // Ask again soon.
   bool waits() const { return may_wait_ && lacks_host_; }
   // "Truncated", for a client over its limit. Likewise.
   std::string_view RespondTruncated(std::string_view message);
@@ -111,7 +112,7 @@ class DnsResponder {
   void Forget(std::list<Kept>::iterator entry);
   std::string_view Send(DnsCode code, std::string wire);
 
-  const DnsResponderOptions options_;
+  DnsResponderOptions options_;
   DnsSource& source_;
   balance::Random random_;
   const uint32_t ttl_s_;

@@ -40,6 +40,10 @@ class DnsSource {
 
   virtual ~DnsSource() = default;
 
+  // Comes before Knows(). True if the source is fetching the subject, so that a short wait is worthwhile.
+  virtual bool Fetch(const DnsSubject& /*subject*/) { return false; }
+  // For a source that learns the datacenter's name while it runs.
+  virtual void UpdateDatacenter(std::string* /*name*/) const {}
   // False if an answer about the subject could be wrong. The client then gets SERVFAIL.
   virtual bool Knows(const DnsSubject& subject) const = 0;
   // An empty `service` stands for all of the namespace. `visit` must then return true.

@@ -70,6 +70,7 @@ struct Login {
   std::shared_ptr<Usage> usage = nullptr;
   std::shared_ptr<const JwtLogin> jwt = nullptr;  // only with LoginKind::kJwt
   AnswerLink link = {};                           // only after Caller::WithHangUpCheck()
+  std::string fence = {};                         // as in internal::Command
 };
 
 // The place of one watch or waiting request. It counts for its caller while `holding` lives.
@@ -183,6 +184,15 @@ class Caller {
     copy.login_ = std::make_shared<const Login>(std::move(login));
     return copy;
   }
+  // Returns the same caller, whose commands fail once an agent has given them up.
+  Caller WithFence(std::string_view fence) const {
+    Login login = login_ == nullptr ? Login() : *login_;
+    login.fence = fence;
+    Caller copy = *this;
+    copy.login_ = std::make_shared<const Login>(std::move(login));
+    return copy;
+  }
+  std::string_view fence() const { return login_ == nullptr ? std::string_view() : login_->fence; }
   bool HasHungUp() const { return login_ != nullptr && login_->has_hung_up && login_->has_hung_up(); }
   const void* link_id() const { return login_ == nullptr ? nullptr : login_->link.id; }
   bool ReserveLargeAnswer() const { return link_id() == nullptr || login_->link.reserve(); }

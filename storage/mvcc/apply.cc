@@ -98,6 +98,10 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
   const size_t revisions_before = outcome->events.size();
   const std::unique_ptr<TableCommand> table = IsTableCommand(command) ? ParseTableCommand(command) : nullptr;
   ClientError error = CheckAlarms(command, table.get());
+  if (!command.fence().empty()) {
+    const KeyRecord* fence = state_.keys.of(Space::kSystem).Find(FenceKeyOf(command.fence()));
+    if (fence == nullptr || !fence->live()) error = ClientError::kLateWrite;
+  }
   if (IsTableCommand(command)) {
     CAIRN_CHECK(table != nullptr) << "entry " << applied_.applied_index << " does not parse";
     if (error == ClientError::kOk) error = Authorize(auth(), *this, ActorOfCommand(command), *table).error;

@@ -28,6 +28,7 @@ class ConsulDoor {
 
   // May be called for several ports.
   void AddTo(HttpRouter& router);
+  const ConsulOptionsPtr& options() const { return options_; }
   const UnknownProxies& unknown_proxies() const;
 
  private:

@@ -2,6 +2,7 @@
 #include "server/api/shared/protocol.h"
 
 #include "server/api/consul/consul_door.h"
+#include "server/api/consul/hosts/host_routes.h"
 #include "server/api/consul/keys/consul_store.h"
 #include "server/api/consul/keys/lock_findings.h"
 #include "server/api/consul/registrations/bridge_findings.h"
@@ -131,9 +132,11 @@ std::unique_ptr<Api> StartConsul(const ApiContext& context, Listeners& listeners
                          .leader_is_lost = context.LeaderIsLostCheck(),
                          .max_blocking = MaxWaiting(options, ConsulStoreOptions().max_blocking),
                          .worker = &listeners.answer_worker()});
+  const auto hosts = std::make_shared<HostRoutes>(catalog->options(), store, context.kernel, context.member);
   for (HttpRouter* router : {&listeners.client_http(), &listeners.AddHttpPort(kConsulPort)}) {
     catalog->AddTo(*router);
     store->AddTo(*router);
+    hosts->AddTo(*router);
   }
   return std::make_unique<ConsulApi>(context, catalog, store);
 }

@@ -32,7 +32,8 @@ void AddUnservedRoutes(HttpRouter& router) {
            "Consul's metrics are not served: read /metrics on the client port");
   unserved({"agent/version"}, "Consul's build information is not served: read agent/self");
   unserved({"agent/monitor"}, "logs are not streamed: read the member's standard error");
-  unserved({"agent/reload"}, "settings are not reloaded: restart the member");
+  unserved({"agent/reload"},
+           "a member reads no files of services: send this call to the cairn agent of the host");
   unserved({"agent/token"}, "a member has no tokens to set: see cairn user token");
   unserved({"snapshot"}, "Consul's snapshots are not served: use cairn snapshot");
   unserved({"internal"}, "Consul's web interface and its internal API are not served");

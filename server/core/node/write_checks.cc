@@ -49,6 +49,8 @@ ClientError WriteChecks::Refusal(Write& write) {
   if (command.has_lease_grant() && caller.IsAtLimit(&Usage::leases)) return kLeaseLimit;
   if (ExceedsQuota(write)) return kQuotaExceeded;
   if (const ClientError error = commands_.MemberRefusal(command, table); error != kOk) return error;
+  // No fence exists below that level.
+  if (!command.fence().empty() && store().level() < storage::Level::kSafeChoices) return kLateWrite;
   if (NeedsHigherLevel(write)) return kLevelTooLow;
   if (!command.has_put() || command.put().ignore_value()) work = store().WorkOf(command);
   if (work.reads_too_much) return kWriteReadsTooMuch;
@@ -88,6 +90,7 @@ void WriteChecks::Propose(const Caller& caller, internal::Command& command, Kern
   using enum ClientError;
   std::unique_ptr<storage::TableCommand> table;
   if (storage::IsTableCommand(command)) table = storage::ParseTableCommand(command);
+  if (!caller.fence().empty()) command.set_fence(std::string(caller.fence()));
   Write write{caller, command, table.get()};
   const ClientError error = Refusal(write);
   // The member's own commands raise and clear the alarms, so they never wait.

@@ -327,6 +327,8 @@ RegistryCommand RegistryService::CommandOf(InstanceStep step, internal::Origin o
       command.mutable_register_()->set_time_ms(wall_clock_ms_ != nullptr ? wall_clock_ms_() : 0);
       command.mutable_register_()->set_origin(origin);
       if (origin != internal::ORIGIN_UNKNOWN) command.mutable_register_()->set_relation(step.relation);
+      command.mutable_register_()->set_is_of_agent(origin == internal::ORIGIN_CONSUL &&
+                                                   step.instance.metadata().contains(consul_host::kAgentKey));
       break;
     case InstanceStep::Kind::kRemove:
       FillKey(step.instance, command.mutable_deregister()->mutable_key());

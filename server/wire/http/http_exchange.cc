@@ -167,6 +167,9 @@ void HttpExchange::Admit(const Route& route, Gate::Attempt attempt) {
     if (caller.limiter() != nullptr && route.is_limited &&
         peer().origin.connection.count() != &caller.usage()->connections)
       CloseAfterAnswer();
+    constexpr size_t kMaxFenceBytes = 512;
+    if (const std::string* fence = pending_.Header(consul_host::kFenceHeader))
+      caller = caller.WithFence(std::string_view(*fence).substr(0, kMaxFenceBytes));
     caller_ = caller;
     return CallHandler(caller);
   }

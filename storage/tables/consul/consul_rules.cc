@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "storage/tables/consul/kv_rules.h"
 #include "storage/tables/consul/session_rules.h"
+#include "storage/tables/shared/table_rules.h"
 
 namespace cairn::storage {
 
@@ -30,6 +32,20 @@ Need NeedOfConsulOp(const internal::ConsulOp& op) {
   }
 }
 
+// A revision is never used twice, so a fence that has ended never counts again.
+ConsulResult RaiseFence(const std::string& agent, TableTxn* txn) {
+  constexpr int64_t kFenceLastsS = int64_t{24} * 3600;  // An agent that writes later raises it again.
+  txn->ChangeEach(Space::kSystem, FenceKeyOf(agent + "/"), [txn](const std::string& key) {
+    const int64_t lease = txn->Get(Space::kSystem, key).value_or(TableValue()).lease;
+    txn->Delete(Space::kSystem, key);
+    txn->EndLease(lease);
+  });
+  ConsulResult result;
+  result.set_fence(absl::StrCat(agent, "/", txn->revision().value()));
+  txn->Put(Space::kSystem, FenceKeyOf(result.fence()), "", txn->GrantLease(kFenceLastsS));
+  return result;
+}
+
 }  // namespace
 
 ConsulResult ApplyConsulCommand(const ConsulCommand& command, TableTxn* txn, std::string_view user) {
@@ -41,6 +57,8 @@ ConsulResult ApplyConsulCommand(const ConsulCommand& command, TableTxn* txn, std
     case ConsulCommand::kEndSession:
       EndConsulSession(command.end_session().id(), txn);
       return {};
+    case ConsulCommand::kRaiseFence:
+      return RaiseFence(command.raise_fence().agent(), txn);
     case ConsulCommand::CHANGE_NOT_SET:
       break;
   }

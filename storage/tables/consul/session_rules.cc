@@ -13,6 +13,7 @@
 #include "storage/tables/consul/pending_keys.h"
 #include "storage/tables/registry/instance_change.h"
 #include "storage/tables/registry/instance_record.h"
+#include "storage/tables/shared/table_rules.h"
 
 namespace cairn::storage {
 
@@ -61,7 +62,10 @@ std::optional<InstanceRecord> FindInstance(std::string_view instance_key, TableT
 std::optional<InstanceState> StateOfCheck(const InstanceRecord& record, const ConsulSessionInstance& wanted) {
   const std::string run_check = ConsulRunCheckId(wanted.check());
   for (const cairn::internal::CheckRecord& check : record.checks()) {
-    if (check.id() == run_check) return check.state();
+    if (check.id() != run_check) continue;
+    // Nobody runs the checks of a silent agent.
+    const bool is_silent = record.is_of_agent() && !IsHealthy(TtlState(record));
+    return is_silent ? cairn::v1::INSTANCE_STATE_CRITICAL : check.state();
   }
   if (record.ttl_s() == 0) return std::nullopt;
   cairn::v1::Instance instance;
@@ -239,7 +243,7 @@ void ExpireConsulRecords(std::span<const std::string> keys, TableTxn* txn) {
       txn->ChangeEach(Space::kSystem, ConsulHeldKey(ConsulIdOf(key), ""),
                       [txn](const std::string& held) { txn->Delete(Space::kSystem, held); });
     }
-    if (is_of_many || IsConsulDelayKey(key)) {
+    if (is_of_many || IsConsulDelayKey(key) || key.starts_with(FenceKeyOf(""))) {
       txn->Delete(Space::kSystem, key);
       continue;
     }

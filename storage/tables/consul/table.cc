@@ -33,7 +33,7 @@ class ParsedConsulCommand final : public TableCommandOf<internal::ConsulCommand,
   Holdings AddedHoldings(FindRecord /*find*/) const override {
     return message().has_create_session() ? HoldingsOf(message().create_session().session()) : Holdings();
   }
-  bool IsUrgent() const override { return message().has_end_session(); }
+  bool IsUrgent() const override { return message().has_end_session() || message().has_raise_fence(); }
 };
 
 }  // namespace

@@ -42,10 +42,6 @@ bool IsTakenOutByOwnApi(const InstanceRecord& record) {
   return record.overrides().state().origin() == internal::ORIGIN_CAIRN && !IsHealthy(record.set_state());
 }
 
-std::string RemovedKeyOf(std::string_view instance_key) {
-  return std::string(1, kRemovedTable).append(instance_key.substr(1));
-}
-
 std::string AddressInSpec(const InstanceRecord& record) {
   v1::Instance spec;
   CAIRN_CHECK(spec.ParseFromString(record.spec())) << "a stored instance does not parse";
@@ -67,6 +63,10 @@ Owned OwnedAfterRemoval(const RemovedInstanceRecord& removed) {
 }
 
 }  // namespace
+
+std::string RemovedKeyOf(std::string_view instance_key) {
+  return std::string(1, kRemovedTable).append(instance_key.substr(1));
+}
 
 bool Decide(const internal::InstanceDrain& command, std::string_view user, InstanceRecord* record) {
   if (command.origin() == internal::ORIGIN_UNKNOWN) {
@@ -166,14 +166,15 @@ void UpdateOverrides(InstanceRecord* record) {
 }
 
 void RememberDecisions(std::string_view instance_key, const InstanceRecord& record, TableTxn* txn) {
-  if (!record.has_overrides()) return;
+  if (!record.has_overrides() && !record.is_of_agent()) return;
   RemovedInstanceRecord removed;
+  removed.set_stays_removed(record.is_of_agent());
   InstanceOverrides& lasting = *removed.mutable_overrides() = record.overrides();
   lasting.clear_drain();
   lasting.clear_edit();
   lasting.clear_edited_fields();
   if (!IsTakenOutByOwnApi(record)) lasting.clear_state();
-  if (lasting.ByteSizeLong() == 0) return;
+  if (lasting.ByteSizeLong() == 0 && !removed.stays_removed()) return;
   if (lasting.has_state()) removed.set_set_state(record.set_state());
   removed.set_address(AddressInSpec(record));
   removed.set_owner(record.owner());

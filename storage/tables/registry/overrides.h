@@ -26,6 +26,9 @@ namespace cairn::storage {
 
 inline constexpr int64_t kDecisionsOutlastRemovalS = int64_t{7} * 24 * 3600;
 
+// The key of a RemovedInstanceRecord.
+std::string RemovedKeyOf(std::string_view instance_key);
+
 // These three return false if the record was as the command wants it.
 bool Decide(const internal::InstanceDrain& command, std::string_view user, internal::InstanceRecord* record);
 bool Decide(const internal::InstanceStatus& command, std::string_view user, internal::InstanceRecord* record);
@@ -36,7 +39,7 @@ void EndDecisions(const internal::InstanceRegistration& command, internal::Insta
 // Call it before each write of a record. It notes a failure, and drops the details of what has ended.
 void UpdateOverrides(internal::InstanceRecord* record);
 
-// The instance is being removed.
+// The instance is being removed. With `is_of_agent`, the removal itself is such a decision.
 void RememberDecisions(std::string_view instance_key, const internal::InstanceRecord& record, TableTxn* txn);
 // The instance was not registered. `record` has its new spec.
 void RecallDecisions(std::string_view instance_key, internal::InstanceRecord* record, TableTxn* txn);

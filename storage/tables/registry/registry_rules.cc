@@ -90,6 +90,7 @@ ClientError Register(const cairn::internal::InstanceRegistration& command, std::
   if (record.create_revision() == former_generation) record.set_first_registered_ms(record.registered_ms());
   record.set_registered_ms(command.time_ms());
   record.set_spec(command.spec());
+  record.set_is_of_agent(command.is_of_agent());
   record.set_ttl_s(command.ttl_s());
   record.set_remove_after_s(command.ttl_s() == 0 ? 0 : RemoveAfter(command));
   record.set_reported(command.state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED
@@ -119,12 +120,18 @@ void EndMaintenance(InstanceRecord* record) {
   if (record->has_overrides()) record->mutable_overrides()->clear_maintenance();
 }
 
+// Call it before a removal that the instance's agent may undo.
+void LetAgentRestore(InstanceRecord* record) { record->clear_is_of_agent(); }
+
 ClientError Deregister(const cairn::internal::InstanceRemoval& command, TableTxn* txn,
                        RegistryResult* result) {
   InstanceChange change(RecordKey(command.key()), txn);
   const ClientError error = change.Check(command.key().generation());
   if (error != ClientError::kOk) return error;
-  if (command.origin() == internal::ORIGIN_CONSUL) EndMaintenance(&change.record());
+  if (command.origin() == internal::ORIGIN_CONSUL) {
+    EndMaintenance(&change.record());
+    LetAgentRestore(&change.record());
+  }
   change.Delete();
   if (result != nullptr) result->set_generation(change.record().generation());
   return ClientError::kOk;
@@ -297,6 +304,7 @@ void ExpireRecord(const std::string& key, TableTxn* txn) {
   }
   const uint32_t more = PutOff(key, record.remove_after_s(), record.put_off_s(), txn);
   if (more == 0) {
+    LetAgentRestore(&record);
     change.DeleteAfterExpiry();
     return;
   }

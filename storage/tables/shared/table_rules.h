@@ -28,6 +28,9 @@ namespace cairn::storage {
 // Reads a record of the system space.
 using FindRecord = absl::FunctionRef<std::optional<TableValue>(std::string_view key)>;
 
+// The record whose existence lets a command with this fence run (internal::Command).
+inline std::string FenceKeyOf(std::string_view fence) { return std::string("kf").append(fence); }
+
 // A parsed command of a table.
 class TableCommand {
  public:

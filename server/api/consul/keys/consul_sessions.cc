@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "common/names/consul_host.h"
 #include "common/utf8.h"
 #include "server/api/consul/keys/consul_store.h"
 #include "server/api/consul/shared/consul_checks.h"
@@ -166,9 +165,6 @@ void ConsulStore::AddSessions(HttpRouter& router) {
   router.Add(
       "PUT", "/v1/session/renew/*", {Rule::kLogin, kNeverLimited},
       [self](const HttpRequest& request, HttpReply reply) { self->RenewSession(request, std::move(reply)); });
-  router.Add(
-      "PUT", consul_host::kRenewalPath, {Rule::kLogin, kNeverLimited},
-      [self](const HttpRequest& request, HttpReply reply) { self->RenewHost(request, std::move(reply)); });
   router.Add("PUT", "/v1/session/destroy/*", {Rule::kLogin, kNeverLimited},
              [self](const HttpRequest& request, HttpReply reply) {
                if (auto refused = RefuseDatacenter(request, self->options_.datacenter))

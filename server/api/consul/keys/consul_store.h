@@ -34,6 +34,12 @@ class ConsulStore final : public std::enable_shared_from_this<ConsulStore> {
   void AddTo(HttpRouter& router);
   ConsulStoreStats stats() const;
 
+  // --- For the routes of agents (host_writes.cc) ---
+  // Renews the sessions that host_binding.h has bound to the node. It reads the member's own state.
+  void RenewBoundSessions(const std::string& node, absl::AnyInvocable<void(absl::Status)> done);
+  void RaiseFence(const HttpRequest& request, HttpReply reply);
+  StoreReads& reads() { return *reads_; }
+
  private:
   using Result = internal::ConsulResult;
   using Done = absl::AnyInvocable<void(absl::StatusOr<Result>)>;
@@ -60,7 +66,6 @@ class ConsulStore final : public std::enable_shared_from_this<ConsulStore> {
   void AddSessions(HttpRouter& router);
   void CreateSession(const HttpRequest& request, HttpReply reply);
   void RenewSession(const HttpRequest& request, HttpReply reply);
-  void RenewHost(const HttpRequest& request, HttpReply reply);  // in host_renewal.cc
   std::string NewSessionId();
   // These two calls overlook what the caller may not see.
   bool IsNode(const Caller& caller, const std::string& name) const;

@@ -6,7 +6,6 @@
 #include "server/api/consul/registrations/other_hosts.h"
 #include "server/api/consul/shared/consul_checks.h"
 #include "server/api/consul/shared/consul_query.h"
-#include "server/api/consul/shared/host_binding.h"
 
 namespace cairn::server {
 namespace {
@@ -30,38 +29,62 @@ void AgentRegistrations::AddTo(HttpRouter& router) {
   }
 }
 
+void AgentRegistrations::Change(const HttpRequest& request, HttpReply reply, Planner planner) {
+  absl::StatusOr<HostAgent> asking = HostAgent::Of(request, options_->callers);
+  if (!asking.ok()) return reply(ConsulError(asking.status()));
+  const auto agent = std::make_shared<HostAgent>();
+  const Caller caller = reply.caller();
+  InstanceChanges::Run(
+      options_, caller,
+      [agent, asking = *std::move(asking), planner = std::move(planner)](InstanceChanges& changes) mutable {
+        *agent = asking;
+        changes.ActFor(agent.get());
+        return planner(changes, *agent);
+      },
+      [self = shared_from_this(), agent, node = options_->callers.Of(request).node,
+       reply = std::move(reply)](const absl::Status& status) mutable {
+        HttpResponse answer = status.ok() ? ConsulDone() : ConsulError(status);
+        // A service that the cluster lacks must leave the list too.
+        const bool is_settled = status.ok() || (absl::IsNotFound(status) && !agent->service_id().empty());
+        reply(agent->has_list() && is_settled ? self->ChangeForList(*agent, node, std::move(answer))
+                                              : std::move(answer));
+      });
+}
+
+HttpResponse AgentRegistrations::ChangeForList(const HostAgent& agent, const std::string& node,
+                                               HttpResponse answer) const {
+  const std::string& id = agent.service_id();
+  internal::HostChange change = agent.ChangeAmong(
+      NodeLookup(options_).At({id.empty() ? kConsulNodes : "default", node, InstanceIdOf(node, id)}));
+  change.set_answer(std::move(answer.body));
+  return AnswerToAgent(change.SerializeAsString(), answer.status);
+}
+
 void AgentRegistrations::RegisterService(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
-  const auto body = ParseConsulObject(request.body);
-  if (!body) return reply(ConsulNoObject());
-  if (absl::Status status = fields_.Check(request, *body, ConsulBody::kService); !status.ok())
+  auto service = ParseConsulObject(request.body);
+  if (!service) return reply(ConsulNoObject());
+  if (absl::Status status = fields_.Check(request, *service, ConsulBody::kService); !status.ok())
     return reply(ConsulError(status));
-  absl::StatusOr<Instance> instance = InstanceOfService(*body, options_->callers.Of(request));
-  if (!instance.ok()) return reply(ConsulError(instance.status()));
-  const bool is_hidden = options_->callers.IsHiddenByProxy(request);
-  if (is_hidden && ConsulTextOf(*body, "Address").empty())
+  if (options_->callers.IsHiddenByProxy(request) && ConsulTextOf(*service, "Address").empty())
     return reply(ConsulError(HiddenByProxyError("give the service an Address")));
   if (const auto proxy = options_->callers.UnknownProxyOf(request))
     unknown_proxies_.Note(*proxy, options_->loop->Now());
-  const absl::StatusOr<uint32_t> host_ttl_s = HostTtlOf(request, options_->callers);
-  if (!host_ttl_s.ok()) return reply(ConsulError(host_ttl_s.status()));
-  const std::string* replace = request.Query("replace-existing-checks");
-  const bool keep_checks = replace == nullptr || *replace == "false";
-  const Caller caller = reply.caller();
-  const InstanceChanges::Registering how{
-      .keeps_checks = keep_checks,
-      .may_replace = GuardOtherHosts(request, options_->callers, &*instance),
-      .host_ttl_s = *host_ttl_s};
-  InstanceChanges::Run(
-      options_, caller,
-      [instance = *std::move(instance), how](InstanceChanges& changes) {
-        return changes.Register(instance, how);
-      },
-      ReplyToConsul(std::move(reply)));
+  // The plan reads the service, because only it knows whether the feature level lets the agent run checks.
+  auto plan = [options = options_, request, service = *std::move(service)](InstanceChanges& changes,
+                                                                           HostAgent& agent) {
+    absl::StatusOr<Instance> instance = InstanceOfService(service, options->callers.Of(request), &agent);
+    if (!instance.ok()) return instance.status();
+    const std::string* replace = request.Query("replace-existing-checks");
+    const InstanceChanges::Registering how{
+        .keeps_checks = replace == nullptr || *replace == "false",
+        .may_replace = GuardOtherHosts(request, options->callers, &*instance)};
+    return changes.Register(*instance, how);
+  };
+  Change(request, std::move(reply), std::move(plan));
 }
 
 void AgentRegistrations::RegisterCheck(const HttpRequest& request, HttpReply reply) {
-  const Caller caller = reply.caller();
   if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
   auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
@@ -74,41 +97,40 @@ void AgentRegistrations::RegisterCheck(const HttpRequest& request, HttpReply rep
   if (of_node && name.empty()) return reply(HttpResponse::Text(400, "Missing check name\n"));
   if (of_node && options_->callers.IsHiddenByProxy(request))
     return reply(ConsulError(HiddenByProxyError("give the check a ServiceID")));
-  // The function shares the body, because copying deeply nested JSON takes much of the stack.
-  const auto check = std::make_shared<const ConsulJson>(std::move(*body));
-  const auto change = [=](const ConsulInstances& known) -> absl::StatusOr<Instance> {
-    if (known.empty() && !of_node) return UnknownConsulService(service_id);
-    Instance instance = known.empty() ? InstanceOfNode(node) : OwnFieldsOf(known[0]);
-    const std::string default_id = name.empty() ? "service:" + service_id : name;
-    if (absl::Status added = AddCheck(*check, default_id, &instance); !added.ok()) return added;
-    // A node's check has no service to remove.
-    if (of_node) instance.mutable_checks()->rbegin()->clear_remove_after_s();
-    return instance;
+  auto plan = [=, check = *std::move(body)](InstanceChanges& changes, HostAgent& agent) {
+    const ConsulPlace place{of_node ? kConsulNodes : "default", node.node,
+                            InstanceIdOf(node.node, service_id)};
+    return changes.Amend(place, [&](const ConsulInstances& known) -> absl::StatusOr<Instance> {
+      if (known.empty() && !of_node) return UnknownConsulService(service_id);
+      Instance instance = known.empty() ? InstanceOfNode(node) : OwnFieldsOf(known[0]);
+      const std::string default_id = name.empty() ? "service:" + service_id : name;
+      if (absl::Status added = AddCheck(check, default_id, &instance, &agent); !added.ok()) return added;
+      // A node's check has no service to remove.
+      if (of_node) instance.mutable_checks()->rbegin()->clear_remove_after_s();
+      return instance;
+    });
   };
-  const ConsulPlace place{of_node ? kConsulNodes : "default", node.node, InstanceIdOf(node.node, service_id)};
-  InstanceChanges::Run(
-      options_, caller, [place, change](InstanceChanges& changes) { return changes.Amend(place, change); },
-      ReplyToConsul(std::move(reply)));
+  Change(request, std::move(reply), std::move(plan));
 }
 
 void AgentRegistrations::DeregisterService(const HttpRequest& request, HttpReply reply) {
-  InstanceChanges::RunOnServiceInPath(options_, request, std::move(reply),
-                                      [client = options_->callers.ClientOfUnknownProxy(request)](
-                                          InstanceChanges& changes, const Instance& service) {
-                                        changes.Remove(service);
-                                        return CheckRemovalByClient(client, service);
-                                      });
+  if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
+  Change(request, std::move(reply),
+         [request, client = options_->callers.ClientOfUnknownProxy(request)](InstanceChanges& changes,
+                                                                             HostAgent& agent) {
+           agent.Concern(request.below);
+           const ConsulInstances found = changes.lookup().InPath(changes.caller(), request);
+           if (found.empty()) return UnknownConsulService(request.below);
+           changes.Remove(found[0]);
+           return CheckRemovalByClient(client, found[0]);
+         });
 }
 
 void AgentRegistrations::DeregisterCheck(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
-  const Caller caller = reply.caller();
-  InstanceChanges::Run(
-      options_, caller,
-      [node = options_->callers.Of(request).node, check = request.below](InstanceChanges& changes) {
-        return changes.RemoveCheck(node, check);
-      },
-      ReplyToConsul(std::move(reply)));
+  Change(request, std::move(reply),
+         [node = options_->callers.Of(request).node, check = request.below](
+             InstanceChanges& changes, HostAgent& /*agent*/) { return changes.RemoveCheck(node, check); });
 }
 
 }  // namespace cairn::server

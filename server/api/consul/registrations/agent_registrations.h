@@ -20,6 +20,11 @@ class AgentRegistrations final : public std::enable_shared_from_this<AgentRegist
   const UnknownProxies& unknown_proxies() const { return unknown_proxies_; }
 
  private:
+  using Planner = absl::AnyInvocable<absl::Status(InstanceChanges& changes, HostAgent& agent)>;
+
+  // Carries out the plan. The answer tells an agent with a list what has changed.
+  void Change(const HttpRequest& request, HttpReply reply, Planner planner);
+  HttpResponse ChangeForList(const HostAgent& agent, const std::string& node, HttpResponse answer) const;
   void RegisterService(const HttpRequest& request, HttpReply reply);
   void RegisterCheck(const HttpRequest& request, HttpReply reply);
   void DeregisterService(const HttpRequest& request, HttpReply reply);

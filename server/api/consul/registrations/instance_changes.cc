@@ -69,18 +69,6 @@ void InstanceChanges::TakeNamesAgain(const Owners& owners) {
   }
 }
 
-void InstanceChanges::RunOnServiceInPath(
-    const ConsulOptionsPtr& options, const HttpRequest& request, HttpReply reply,
-    std::function<absl::Status(InstanceChanges&, const Instance&)> planner) {
-  if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
-  auto find = [request, planner = std::move(planner)](InstanceChanges& changes) {
-    const ConsulInstances found = changes.lookup_.InPath(changes.caller_, request);
-    return found.empty() ? UnknownConsulService(request.below) : planner(changes, found[0]);
-  };
-  const Caller caller = reply.caller();
-  Run(options, caller, std::move(find), ReplyToConsul(std::move(reply)));
-}
-
 absl::Status InstanceChanges::Register(const Instance& instance, const Registering& how) {
   const auto edit = [&](const ConsulInstances& known) -> absl::StatusOr<Instance> {
     Instance changed = instance;
@@ -89,7 +77,6 @@ absl::Status InstanceChanges::Register(const Instance& instance, const Registeri
         return status;
       if (one.service() == changed.service() && how.keeps_checks) KeepChecks(one, &changed);
     }
-    BindToHost(how.host_ttl_s, &changed);
     return changed;
   };
   return Put({"default", NodeOf(instance), instance.id()}, edit, /*is_registration=*/true);
@@ -111,6 +98,8 @@ absl::Status InstanceChanges::Put(const ConsulPlace& place, Edit edit, bool is_r
   if (!status.ok()) return status;
   const auto stored = std::ranges::find(known, changed->service(), &Instance::service);
   const bool is_stored = stored != known.end();
+  HostAgent no_agent;
+  (agent_ != nullptr ? *agent_ : no_agent).Settle(is_stored ? &*stored : nullptr, &*changed);
   if (IsBareNode(*changed)) {
     if (is_stored) Remove(*stored);
     return status;
@@ -119,7 +108,6 @@ absl::Status InstanceChanges::Put(const ConsulPlace& place, Edit edit, bool is_r
     SyncExternalTexts(*stored, &*changed);
     KeepReportedStates(*stored, &*changed);
   }
-  UnbindIfChecked(&*changed);
   if (IsRegistered(*changed, known)) return status;
   changed->set_generation(is_stored ? stored->generation() : 0);
   plan_.steps.push_back({InstanceStep::Kind::kRegister, *changed});
@@ -138,7 +126,9 @@ bool InstanceChanges::IsRegistered(const Instance& wanted, const ConsulInstances
   if (known.size() != 1) return false;
   const Instance& one = known[0];
   // A registration can end a decision, resets the reported state, and restarts all TTLs.
-  const auto has_ttl = [](const v1::Check& check) { return check.has_ttl() && !IsExternalCheck(check); };
+  const auto has_ttl = [](const v1::Check& check) {
+    return check.has_ttl() && !IsExternalCheck(check) && !IsRunByAgent(check);
+  };
   if (one.state() != v1::INSTANCE_STATE_PASSING || one.held() || !one.decisions().empty()) return false;
   if ((one.ttl_s() != 0 && !IsBoundToHost(one)) ||
       std::any_of(one.checks().begin(), one.checks().end(), has_ttl))

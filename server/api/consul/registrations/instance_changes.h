@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "server/api/consul/shared/host_agent.h"
 #include "server/api/consul/shared/node_lookup.h"
 
 namespace cairn::server {
@@ -25,16 +26,17 @@ class InstanceChanges {
   struct Registering {
     bool keeps_checks = true;  // those that the registration omits
     std::function<absl::Status(const v1::Instance& holder)> may_replace = nullptr;  // the holder of the ID
-    uint32_t host_ttl_s = 0;                                                        // See host_binding.h.
   };
 
   // Registry::Change() with a planner that gets this class.
   static void Run(const ConsulOptionsPtr& options, const Caller& caller,
                   absl::AnyInvocable<absl::Status(InstanceChanges& changes)> planner, ConsulFinished done);
-  // Answers a request whose path ends with the ID of one of the caller's services.
-  static void RunOnServiceInPath(const ConsulOptionsPtr& options, const HttpRequest& request, HttpReply reply,
-                                 std::function<absl::Status(InstanceChanges&, const v1::Instance&)> planner);
 
+  // The following changes come through this agent, which is borrowed.
+  void ActFor(HostAgent* agent) {
+    agent_ = agent;
+    if (has_older_members()) agent->IgnoreList();
+  }
   // Replaces what the node has under that ID, of any service.
   absl::Status Register(const v1::Instance& instance, const Registering& how);
   // Registers the result of `edit`, or removes a node's record that holds nothing any more. It writes nothing
@@ -74,6 +76,7 @@ class InstanceChanges {
   const Caller& caller_;
   InstancePlan& plan_;
   Owners owners_;
+  HostAgent* agent_ = nullptr;
 };
 
 }  // namespace cairn::server

@@ -28,12 +28,16 @@ absl::StatusOr<std::string> MaintenanceNoteOf(const HttpRequest& request, bool o
 }
 
 void MaintainService(const ConsulOptionsPtr& options, const HttpRequest& request, HttpReply reply) {
-  InstanceChanges::RunOnServiceInPath(options, request, std::move(reply),
-                                      [note = MaintenanceNoteOf(request, /*of_node=*/false)](
-                                          InstanceChanges& changes, const Instance& service) {
-                                        if (note.ok()) changes.Maintain(service, *note);
-                                        return note.status();
-                                      });
+  if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
+  const auto plan = [request,
+                     note = MaintenanceNoteOf(request, /*of_node=*/false)](InstanceChanges& changes) {
+    const ConsulInstances found = changes.lookup().InPath(changes.caller(), request);
+    if (found.empty()) return UnknownConsulService(request.below);
+    if (note.ok()) changes.Maintain(found[0], *note);
+    return note.status();
+  };
+  const Caller caller = reply.caller();
+  InstanceChanges::Run(options, caller, plan, ReplyToConsul(std::move(reply)));
 }
 
 // The node's record covers all present and later services. A caller who may not write it maintains each of

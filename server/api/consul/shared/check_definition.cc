@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -19,7 +20,7 @@ namespace {
 
 using cairn::v1::Check;
 
-constexpr absl::Duration kConsulCheckTimeout = absl::Seconds(10);
+constexpr absl::Duration kConsulCheckTimeout = absl::Seconds(10), kConsulScriptTimeout = absl::Seconds(30);
 // As Consul's shortest: a service that restarts must not be removed.
 constexpr int64_t kShortestRemoveAfterS = 60;
 
@@ -85,11 +86,9 @@ bool MeansThisMachine(const std::string& host) {
   return !is_name && (address.is_loopback() || address.is_unspecified());
 }
 
-absl::Status TakeTarget(const char* kind, const absl::StatusOr<CheckUrl>& url, const std::string& address,
-                        Check* check) {
+absl::Status TakeTarget(const char* kind, const absl::StatusOr<CheckUrl>& url, Check* check) {
   if (!url.ok()) return WrongCheck(kind, " ", url.status().message());
-  if (!MeansThisMachine(url->host) && !absl::EqualsIgnoreCase(url->host, address))
-    check->set_address(url->host);
+  check->set_address(url->host);
   check->set_port(url->port);
   return absl::OkStatus();
 }
@@ -117,13 +116,12 @@ absl::Status ReadCheckHeaders(const ConsulJson& json, cairn::v1::HttpCheck* http
   return absl::OkStatus();
 }
 
-absl::Status ReadHttp(const ConsulJson& json, const std::string& text, const std::string& address,
-                      Check* check) {
+absl::Status ReadHttp(const ConsulJson& json, const std::string& text, Check* check) {
   const absl::StatusOr<CheckUrl> url = ParseCheckUrl(text);
   const absl::StatusOr<std::string> method = TextField(json, "Method");
   const absl::StatusOr<std::string> body = TextField(json, "Body");
   cairn::v1::HttpCheck* http = check->mutable_http();
-  absl::Status status = TakeTarget("HTTP", url, address, check);
+  absl::Status status = TakeTarget("HTTP", url, check);
   status.Update(method.status());
   status.Update(body.status());
   status.Update(ReadCheckHeaders(json, http));
@@ -142,23 +140,20 @@ absl::Status ReadHttp(const ConsulJson& json, const std::string& text, const std
   return absl::OkStatus();
 }
 
-absl::Status ReadTcp(const ConsulJson& json, const std::string& target, const std::string& address,
-                     Check* check) {
+absl::Status ReadTcp(const ConsulJson& json, const std::string& target, Check* check) {
   const bool tls = IsTrue(json, "TCPUseTLS");
   check->mutable_tcp()->set_tls(tls);
   check->mutable_tcp()->set_tls_skip_verify(tls && IsTrue(json, "TLSSkipVerify"));
-  return TakeTarget("TCP", ParseCheckAuthority(target, 0), address, check);
+  return TakeTarget("TCP", ParseCheckAuthority(target, 0), check);
 }
 
-absl::Status ReadGrpc(const ConsulJson& json, const std::string& target, const std::string& address,
-                      Check* check) {
+absl::Status ReadGrpc(const ConsulJson& json, const std::string& target, Check* check) {
   const size_t slash = target.find('/');
   check->mutable_grpc()->set_service(slash == std::string::npos ? std::string() : target.substr(slash + 1));
   const bool tls = IsTrue(json, "GRPCUseTLS");
   check->mutable_grpc()->set_tls(tls);
   check->mutable_grpc()->set_tls_skip_verify(tls && IsTrue(json, "TLSSkipVerify"));
-  return TakeTarget("GRPC", ParseCheckAuthority(std::string_view(target).substr(0, slash), 0), address,
-                    check);
+  return TakeTarget("GRPC", ParseCheckAuthority(std::string_view(target).substr(0, slash), 0), check);
 }
 
 absl::Status ReadServerName(const ConsulJson& json, Check* check) {
@@ -177,8 +172,9 @@ absl::Status ReadTtl(const ConsulJson& json, absl::Duration ttl, Check* check) {
   return absl::OkStatus();
 }
 
-// Of a check that the members run.
-absl::Status ReadRhythm(const ConsulJson& json, Check* check) {
+// Of a check that a member or an agent runs.
+absl::Status ReadRhythm(const ConsulJson& json, Check* check,
+                        absl::Duration usual_timeout = kConsulCheckTimeout) {
   std::optional<absl::Duration> interval;
   std::optional<absl::Duration> timeout;
   uint32_t passing = 0;
@@ -193,7 +189,7 @@ absl::Status ReadRhythm(const ConsulJson& json, Check* check) {
   status.Update(ReadRuns(json, "FailuresBeforeCritical", &failing));
   check->set_interval_ms(std::max(BoundedMilliseconds(*interval), registry_limits::kMinCheckIntervalMs));
   absl::Duration wait = timeout.value_or(absl::ZeroDuration());
-  if (wait == absl::ZeroDuration()) wait = kConsulCheckTimeout;
+  if (wait == absl::ZeroDuration()) wait = usual_timeout;
   check->set_timeout_ms(std::clamp(BoundedMilliseconds(wait), registry_limits::kMinCheckTimeoutMs,
                                    registry_limits::kMaxCheckTimeoutMs));
   // With Consul's default of 0, the first run decides.
@@ -204,7 +200,7 @@ absl::Status ReadRhythm(const ConsulJson& json, Check* check) {
 }
 
 // As in Consul, the first of HTTP, TCP and GRPC decides if a check has several.
-absl::Status ReadKind(const ConsulJson& json, const std::string& address, Check* check) {
+absl::Status ReadKind(const ConsulJson& json, Check* check) {
   std::optional<absl::Duration> ttl;
   absl::Status status = ReadDuration(json, "TTL", &ttl);
   const absl::StatusOr<std::string> http = TextField(json, "HTTP");
@@ -219,45 +215,66 @@ absl::Status ReadKind(const ConsulJson& json, const std::string& address, Check*
   if (ttl.has_value() && *ttl != absl::ZeroDuration())
     return WrongCheck("a check is one of TTL, HTTP, TCP and GRPC: make several of it");
   if (!http->empty()) {
-    status = ReadHttp(json, *http, address, check);
+    status = ReadHttp(json, *http, check);
   } else if (!tcp->empty()) {
-    status = ReadTcp(json, *tcp, address, check);
+    status = ReadTcp(json, *tcp, check);
   } else {
-    status = ReadGrpc(json, *grpc, address, check);
+    status = ReadGrpc(json, *grpc, check);
   }
   status.Update(ReadServerName(json, check));
   status.Update(ReadRhythm(json, check));
   return status;
 }
 
-absl::Status RefuseKinds(const ConsulJson& check) {
+absl::Status RefuseKinds(const ConsulJson& check, bool allows_scripts) {
   const auto has = [&check](const char* name) {
     const ConsulJson* field = FindField(check, name);
     return field != nullptr && !IsZeroValue(*field);
   };
-  for (const char* kind : {"UDP", "H2PING", "AliasService", "AliasNode"}) {
+  for (const char* kind : {"UDP", "H2PING", "AliasService", "AliasNode", "DockerContainerID", "OSService"}) {
     if (!has(kind)) continue;
     return WrongCheck(kind,
                       " checks are not run by this version: give the check a TTL and report to it with "
                       "agent/check/pass");
   }
-  for (const char* kind : {"Script", "Args", "ScriptArgs", "DockerContainerID", "OSService"}) {
-    if (!has(kind)) continue;
-    return WrongCheck(
-        kind, " checks are never run by the server: run it beside the service and report to a TTL check");
+  for (const char* kind : {"Script", "Args", "ScriptArgs"}) {
+    if (!has(kind) || allows_scripts) continue;
+    return WrongCheck(kind,
+                      " checks are never run by the server: define the check in a file of the agent's "
+                      "config-dir, or report to a TTL check");
+  }
+  return has("Script") ? WrongCheck(R"(Script is not read: write it like "args": ["sh", "-c", "COMMAND"])")
+                       : absl::OkStatus();
+}
+
+absl::Status ReadScript(const ConsulJson& json, std::vector<std::string>* command) {
+  for (const char* name : {"Args", "ScriptArgs"}) {
+    const ConsulJson* words = FindField(json, name);
+    if (words == nullptr || IsZeroValue(*words)) continue;
+    if (!words->is_array() || !std::all_of(words->begin(), words->end(), std::mem_fn(&ConsulJson::is_string)))
+      return WrongCheck(name, " is not a list of texts");
+    *command = words->get<std::vector<std::string>>();
   }
   return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::StatusOr<Check> ReadCheckDefinition(const ConsulJson& definition, const std::string& address) {
+absl::StatusOr<Check> ReadCheckDefinition(const ConsulJson& definition, std::vector<std::string>* command) {
   Check check;
-  absl::Status status = RefuseKinds(definition);
-  if (status.ok()) status = ReadKind(definition, address, &check);
+  absl::Status status = RefuseKinds(definition, /*allows_scripts=*/command != nullptr);
+  if (status.ok() && command != nullptr) status = ReadScript(definition, command);
+  const bool is_script = command != nullptr && !command->empty();
+  if (status.ok())
+    status = is_script ? ReadRhythm(definition, &check, kConsulScriptTimeout) : ReadKind(definition, &check);
   if (status.ok()) status = ReadRemoval(definition, &check);
   if (!status.ok()) return status;
   return check;
+}
+
+void AimAtService(const std::string& address, Check* check) {
+  if (MeansThisMachine(check->address()) || absl::EqualsIgnoreCase(check->address(), address))
+    check->clear_address();
 }
 
 std::string LoopbackHostOf(const ConsulJson& definition, const std::string& address) {

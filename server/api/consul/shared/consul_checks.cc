@@ -10,6 +10,7 @@
 #include "server/api/consul/shared/check_definition.h"
 #include "server/api/consul/shared/consul_instance.h"
 #include "server/api/consul/shared/external_checks.h"
+#include "server/api/consul/shared/host_agent.h"
 #include "server/api/consul/shared/host_binding.h"
 #include "server/api/consul/shared/known_fields.h"
 #include "storage/tables/consul/consul_records.h"
@@ -39,7 +40,8 @@ std::string IdOf(const Instance& instance, const Check& check) {
   return id.empty() ? check.id() : id;
 }
 
-const char* TypeOf(const Check& check) {
+std::string TypeOf(const Instance& instance, const Check& check) {
+  if (IsRunByAgent(check)) return AgentMarkOf(instance, check).type;
   return check.has_ttl() ? "ttl" : check.has_http() ? "http" : check.has_tcp() ? "tcp" : "grpc";
 }
 
@@ -74,17 +76,19 @@ void CopyCheck(const Instance& from, const Check& check, const std::string& new_
   *copy = check;
   copy->set_id(storage::ConsulRunCheckId(new_id));
   if (copy->id() != new_id) SetMeta(kId + copy->id(), new_id, instance);
-  SetMeta(kName + copy->id(), MetaOf(from, kName + check.id()), instance);
-  SetMeta(kNotes + copy->id(), MetaOf(from, kNotes + check.id()), instance);
-  SetMeta(kHost + copy->id(), MetaOf(from, kHost + check.id()), instance);
+  for (const char* key : {kName, kNotes, kHost, kAgentCheckKey})
+    SetMeta(key + copy->id(), MetaOf(from, key + check.id()), instance);
 }
 
 }  // namespace
 
-absl::Status AddCheck(const ConsulJson& json, const std::string& default_id, Instance* instance) {
+absl::Status AddCheck(const ConsulJson& json, const std::string& default_id, Instance* instance,
+                      HostAgent* agent) {
   if (!json.is_object()) return absl::InvalidArgumentError("Check is not a JSON object");
   if (absl::Status status = CheckFieldNames(json, ConsulBody::kCheck); !status.ok()) return status;
-  absl::StatusOr<Check> defined = ReadCheckDefinition(json, instance->address());
+  std::vector<std::string> command;
+  absl::StatusOr<Check> defined =
+      ReadCheckDefinition(json, agent != nullptr && agent->runs_scripts() ? &command : nullptr);
   if (!defined.ok()) return defined.status();
   Check check = *std::move(defined);
   std::string id = default_id;
@@ -107,7 +111,13 @@ absl::Status AddCheck(const ConsulJson& json, const std::string& default_id, Ins
   if (check.id() != id) SetMeta(kId + check.id(), id, instance);
   SetMeta(kName + check.id(), name, instance);
   SetMeta(kNotes + check.id(), notes, instance);
-  SetMeta(kHost + check.id(), LoopbackHostOf(json, instance->address()), instance);
+  if (agent != nullptr && agent->takes_services()) {
+    if (absl::Status status = agent->TakeCheck(json, id, command, &check, instance); !status.ok())
+      return status;
+  } else {
+    AimAtService(instance->address(), &check);
+    SetMeta(kHost + check.id(), LoopbackHostOf(json, instance->address()), instance);
+  }
   *instance->add_checks() = std::move(check);
   return absl::OkStatus();
 }
@@ -118,7 +128,8 @@ bool HasCheck(const std::string& id, const Instance& instance) {
 
 std::optional<std::string> ReportedCheck(const std::string& id, const Instance& instance) {
   const Check* check = FindCheck(storage::ConsulRunCheckId(id), instance);
-  if (check != nullptr) return check->has_ttl() ? std::optional(check->id()) : std::nullopt;
+  if (check != nullptr)
+    return check->has_ttl() && !IsRunByAgent(*check) ? std::optional(check->id()) : std::nullopt;
   return IsOwnCheck(id, instance) ? std::optional(std::string()) : std::nullopt;
 }
 
@@ -133,12 +144,17 @@ bool RemoveCheck(const std::string& id, Instance* instance) {
   }
   const std::string known_as = storage::ConsulRunCheckId(id);
   if (FindCheck(known_as, *instance) == nullptr) return false;
+  RemoveStoredCheck(known_as, instance);
+  return true;
+}
+
+void RemoveStoredCheck(const std::string& known_as, Instance* instance) {
   auto& checks = *instance->mutable_checks();
   checks.erase(std::remove_if(checks.begin(), checks.end(),
                               [&](const Check& check) { return check.id() == known_as; }),
                checks.end());
-  for (const char* key : {kId, kName, kNotes, kHost}) instance->mutable_metadata()->erase(key + known_as);
-  return true;
+  for (const char* key : {kId, kName, kNotes, kHost, kAgentCheckKey})
+    instance->mutable_metadata()->erase(key + known_as);
 }
 
 void KeepChecks(const Instance& known, Instance* instance) {
@@ -207,7 +223,7 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
   for (const std::string& tag : instance.tags()) tags.push_back(tag);
   const std::string service = IsConsulNode(instance) ? std::string() : instance.service();
   const auto add = [&](const std::string& id, std::string name, std::string_view status,
-                       const std::string& notes, const std::string& output, const char* type) {
+                       const std::string& notes, const std::string& output, const std::string& type) {
     if (name.empty()) name = "Service '" + service + "' check";
     all.push_back({{"Node", NodeOf(instance)},
                    {"CheckID", id},
@@ -243,7 +259,7 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
     const cairn::v1::CheckStatus* status = FindStatus(check.id(), instance);
     if (status == nullptr) continue;
     add(IdOf(instance, check), MetaOf(instance, kName + check.id()), StatusOf(status->state()),
-        MetaOf(instance, kNotes + check.id()), status->note(), TypeOf(check));
+        MetaOf(instance, kNotes + check.id()), status->note(), TypeOf(instance, check));
   }
   if (!own.empty()) {
     add(own, MetaOf(instance, kOwnName), StatusOf(TtlStateOf(instance)), MetaOf(instance, kOwnNotes),

@@ -1,5 +1,5 @@
 // Consul's checks as checks of the registry's instances: those with a TTL are reported by their owner, HTTP,
-// TCP and gRPC checks are run by the members.
+// TCP and gRPC checks are run by the host's agent (host_agent.h), or else by the members.
 //
 // Consul takes any text as a check's id. Where the registry does not, the check has another there, and its
 // own stands in the instance's metadata.
@@ -22,12 +22,15 @@ namespace cairn::server {
 
 // Gives the instance the check, in place of the one of the same id. An interval below a second counts as one.
 // INVALID_ARGUMENT.
-absl::Status AddCheck(const ConsulJson& check, const std::string& default_id, cairn::v1::Instance* instance);
+absl::Status AddCheck(const ConsulJson& check, const std::string& default_id, cairn::v1::Instance* instance,
+                      HostAgent* agent = nullptr);
 bool HasCheck(const std::string& id, const cairn::v1::Instance& instance);
 // False: the instance has no such check. One that loses the TTL that it has as a whole becomes permanent.
 bool RemoveCheck(const std::string& id, cairn::v1::Instance* instance);
-// What a heartbeat names the check by: empty where it is the instance's TTL; nullopt: there is none, or the
-// members run it.
+// `known_as` is the id within the registry.
+void RemoveStoredCheck(const std::string& known_as, cairn::v1::Instance* instance);
+// What a heartbeat names the check by: empty where it is the instance's TTL; nullopt: there is none, or it
+// is no TTL check.
 std::optional<std::string> ReportedCheck(const std::string& id, const cairn::v1::Instance& instance);
 
 // A new registration of `known` keeps the checks that it does not name, as in Consul.

@@ -15,6 +15,7 @@
 #include "common/names/limits.h"
 #include "server/api/consul/shared/consul_checks.h"
 #include "server/api/consul/shared/consul_query.h"
+#include "server/api/consul/shared/host_agent.h"
 #include "server/api/consul/shared/host_binding.h"
 #include "server/api/consul/shared/known_fields.h"
 #include "server/services/registry/registry.h"
@@ -99,7 +100,7 @@ absl::Status ReadWeights(const ConsulJson& service, Instance* instance) {
   return absl::OkStatus();
 }
 
-absl::Status ReadChecks(const ConsulJson& service, Instance* instance) {
+absl::Status ReadChecks(const ConsulJson& service, Instance* instance, HostAgent* agent) {
   std::vector<const ConsulJson*> checks;
   const ConsulJson* one = FindField(service, "Check");
   if (one != nullptr && !(one->is_structured() && std::all_of(one->begin(), one->end(), IsZeroValue)))
@@ -112,7 +113,7 @@ absl::Status ReadChecks(const ConsulJson& service, Instance* instance) {
     // As Consul names those that have no id: several are numbered.
     std::string id = "service:" + ServiceIdOf(*instance);
     if (checks.size() > 1) absl::StrAppend(&id, ":", i + 1);
-    if (absl::Status added = AddCheck(*checks[i], id, instance); !added.ok()) return added;
+    if (absl::Status added = AddCheck(*checks[i], id, instance, agent); !added.ok()) return added;
   }
   return absl::OkStatus();
 }
@@ -220,7 +221,8 @@ std::string InstanceIdOf(std::string_view node, std::string_view service_id) {
   return std::string(node) + "/" + std::string(service_id);
 }
 
-absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const ConsulCaller& node) {
+absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const ConsulCaller& node,
+                                           HostAgent* agent) {
   if (!service.is_object()) return absl::InvalidArgumentError("the service is no JSON object");
   if (auto status = CheckFieldNames(service, ConsulBody::kService); !status.ok()) return status;
   Instance instance;
@@ -247,9 +249,11 @@ absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const Cons
     if (!allowed->is_boolean()) return Wrong("EnableTagOverride", "true or false");
     if (allowed->get<bool>()) (*instance.mutable_metadata())[kTagOverride] = "true";
   }
-  for (const auto read : {ReadTags, ReadMeta, ReadWeights, ReadDescription, ReadChecks}) {
+  for (const auto read : {ReadTags, ReadMeta, ReadWeights, ReadDescription}) {
     if (auto status = read(service, &instance); !status.ok()) return status;
   }
+  if (auto status = ReadChecks(service, &instance, agent); !status.ok()) return status;
+  if (agent != nullptr) agent->TakeService(service, &instance);
   return instance;
 }
 

@@ -31,6 +31,8 @@
 
 namespace cairn::server {
 
+class HostAgent;
+
 using ConsulJson = nlohmann::ordered_json;
 
 // An object of fields whose names differ, from a map: ConsulJson's [] compares a name with all that are
@@ -68,7 +70,8 @@ std::optional<cairn::v1::InstanceState> ParseConsulStatus(std::string_view text)
 
 // The body of PUT agent/service/register, or `Service` of PUT catalog/register, as an instance of `node`.
 // INVALID_ARGUMENT: what cannot be, with what to do.
-absl::StatusOr<cairn::v1::Instance> InstanceOfService(const ConsulJson& service, const ConsulCaller& node);
+absl::StatusOr<cairn::v1::Instance> InstanceOfService(const ConsulJson& service, const ConsulCaller& node,
+                                                      HostAgent* agent = nullptr);
 
 cairn::v1::Instance InstanceOfNode(const ConsulCaller& node);
 inline bool IsConsulNode(const cairn::v1::Instance& instance) {

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
+#include "common/names/consul_host.h"
 #include "common/names/limits.h"
 #include "common/utf8.h"
 #include "proto/errors.h"
@@ -99,6 +100,12 @@ HttpResponse ConsulAnswer(const ConsulJson& json) {
   return response;
 }
 
+HttpResponse AnswerToAgent(std::string message, int status) {
+  HttpResponse response = HttpResponse::Text(status, std::move(message));
+  response.content_type = consul_host::kMessageType;
+  return response;
+}
+
 HttpResponse ConsulDone() {
   HttpResponse response;
   response.content_type = "";
@@ -106,6 +113,8 @@ HttpResponse ConsulDone() {
 }
 
 HttpResponse ConsulError(const absl::Status& status) {
+  if (absl::StartsWith(status.message(), ToAbsl(InfoOf(ClientError::kLateWrite).text)))
+    return HttpResponse::Text(consul_host::kLateStatus, absl::StrCat(status.message(), "\n"));
   // Clients repeat a request after a 500, which is of no use before the upgrade is finished.
   const bool needs_upgrade =
       absl::StrContains(status.message(), ToAbsl(InfoOf(ClientError::kLevelTooLow).text));

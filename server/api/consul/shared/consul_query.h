@@ -64,7 +64,8 @@ void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms
 // --- Answers ---
 
 HttpResponse ConsulAnswer(const ConsulJson& json);
-HttpResponse ConsulDone();  // without a body
+HttpResponse AnswerToAgent(std::string message, int status = 200);  // a serialized message
+HttpResponse ConsulDone();                                          // without a body
 HttpResponse ConsulError(const absl::Status& status);
 // Answers without a body, or with the error.
 absl::AnyInvocable<void(absl::Status)> ReplyToConsul(HttpReply reply);

@@ -6,6 +6,7 @@
 #include "common/names/checks.h"
 #include "server/api/consul/shared/consul_checks.h"
 #include "server/api/consul/shared/consul_query.h"
+#include "server/api/consul/shared/host_agent.h"
 #include "server/api/consul/shared/known_fields.h"
 #include "storage/tables/consul/consul_records.h"
 
@@ -41,7 +42,9 @@ absl::Status AddExternalCheck(const ExternalCheck& check, Instance* instance) {
   return absl::OkStatus();
 }
 
-bool IsExternalCheck(const Check& check) { return check.ttl().ttl_s() == kEndlessTtlS; }
+bool IsExternalCheck(const Check& check) {
+  return check.ttl().ttl_s() == kEndlessTtlS && !IsRunByAgent(check);
+}
 
 bool HasExternalCheck(const std::string& id, const Instance& instance) {
   return HasExternalRecord(storage::ConsulRunCheckId(id), instance);

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/names/consul_host.h"
+#include "server/api/consul/shared/host_agent.h"
 #include "server/api/consul/shared/session_request.h"
 #include "storage/tables/registry/instance_record.h"
 
@@ -30,9 +31,21 @@ absl::StatusOr<uint32_t> HostTtlOf(const HttpRequest& request, const ConsulCalle
 }
 
 void BindToHost(uint32_t ttl_s, v1::Instance* instance) {
-  if (ttl_s == 0 || !instance->checks().empty()) return;
+  if (!instance->checks().empty() && std::ranges::none_of(instance->checks(), IsRunByAgent)) {
+    if (!IsBoundToHost(*instance)) return;
+    instance->clear_ttl_s();
+    instance->clear_remove_after_s();
+    instance->clear_state();
+    instance->mutable_metadata()->erase(kBoundToHostKey);
+    return;
+  }
+  if (ttl_s == 0) return;
+  uint32_t stays_s = kDeadHostStaysS;
+  for (const v1::Check& check : instance->checks()) {
+    if (check.remove_after_s() != 0) stays_s = std::min(stays_s, check.remove_after_s());
+  }
   instance->set_ttl_s(ttl_s);
-  instance->set_remove_after_s(kDeadHostStaysS);
+  instance->set_remove_after_s(stays_s);
   instance->set_state(v1::INSTANCE_STATE_PASSING);
   (*instance->mutable_metadata())[kBoundToHostKey] = "true";
 }
@@ -40,14 +53,6 @@ void BindToHost(uint32_t ttl_s, v1::Instance* instance) {
 void BindToHost(uint32_t ttl_s, internal::ConsulSession* session) {
   if (session->ttl_s() == 0 && std::ranges::count(session->node_checks(), kNodeHealthCheck) > 0)
     session->set_ttl_s(ttl_s);
-}
-
-void UnbindIfChecked(v1::Instance* instance) {
-  if (instance->checks().empty() || !IsBoundToHost(*instance)) return;
-  instance->clear_ttl_s();
-  instance->clear_remove_after_s();
-  instance->clear_state();
-  instance->mutable_metadata()->erase(kBoundToHostKey);
 }
 
 bool IsBoundToHost(const v1::Instance& instance) {

@@ -1,5 +1,5 @@
-// Binds what has no other sign of life to the heartbeat of its host's agent: a service without a check, and a
-// session without a TTL. A fault of all agents thus leaves everything else alone.
+// Binds what has no other sign of life to the heartbeat of its host's agent: a service without a check or
+// with one that the agent runs, and a session without a TTL.
 //
 // Thread safety: pure functions.
 #ifndef CAIRN_SERVER_API_CONSUL_SHARED_HOST_BINDING_H_
@@ -17,11 +17,9 @@ namespace cairn::server {
 // Returns the seconds that the agent's header names, or 0 if nothing is to be bound.
 absl::StatusOr<uint32_t> HostTtlOf(const HttpRequest& request, const ConsulCallers& callers);
 
-// These two leave alone what has another sign of life, and do nothing for 0 seconds.
+// These two bind nothing for 0 seconds. An instance that has got another sign of life is released.
 void BindToHost(uint32_t ttl_s, v1::Instance* instance);
 void BindToHost(uint32_t ttl_s, internal::ConsulSession* session);
-// Call it when an instance may have got its first check.
-void UnbindIfChecked(v1::Instance* instance);
 
 bool IsBoundToHost(const v1::Instance& instance);
 bool IsBoundToHost(const internal::ConsulSession& session);

@@ -1,0 +1,216 @@
+#include "server/api/consul/hosts/host_comparison.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "server/api/consul/shared/consul_query.h"
+#include "server/api/consul/shared/host_agent.h"
+#include "server/api/consul/shared/host_binding.h"
+#include "server/api/consul/shared/instance_rights.h"
+#include "server/services/registry/catalog.h"
+
+namespace cairn::server {
+namespace {
+
+using internal::HostCheck;
+using internal::HostService;
+
+void AddName(const HostService& listed, google::protobuf::RepeatedPtrField<HostService>* names) {
+  HostService& added = *names->Add();
+  added.set_id(listed.id());
+  added.set_name(listed.name());
+}
+
+class HostComparison {
+ public:
+  HostComparison(const ConsulDoorOptions& options, const Caller& caller, const internal::HostList& list)
+      : options_(options),
+        caller_(caller),
+        list_(list),
+        owner_(OwnerOfList(list.secret())),
+        adopted_(list.adopted().begin(), list.adopted().end()),
+        left_(list.left().begin(), list.left().end()) {
+    for (const HostService& service : list.services()) unmatched_[{service.id(), service.name()}] = &service;
+  }
+
+  void CompareService(const v1::Instance& instance) {
+    const AgentMark mark = AgentMarkOf(instance);
+    const HostService* listed = Match(ServiceIdOf(instance), instance.service());
+    if (mark.owner.empty() && !IsBoundToHost(instance)) {
+      if (listed != nullptr) AddName(*listed, result_.advice.mutable_released());
+      return;
+    }
+    if (listed == nullptr) return CompareUnlisted(instance, mark);
+    if (listed->stamp().empty() && mark.owner != owner_ && !MayWrite(instance)) {
+      AddName(*listed, result_.advice.mutable_released());
+      return CompareUnlisted(instance, mark);
+    }
+    if (!listed->stamp().empty() && listed->stamp() != mark.stamp) {
+      AddName(*listed, result_.advice.mutable_missing());
+      if (mark.owner == owner_ && !instance.expired()) Renew(instance);
+      return;
+    }
+    if (CompareChecks(instance, *listed)) Renew(instance);
+  }
+
+  void CompareNode(const v1::Instance& record) {
+    const HostService* listed = Match("", "");
+    CompareChecks(record, listed != nullptr ? *listed : HostService::default_instance());
+  }
+
+  HostDifference Finish() {
+    internal::HostAdvice& advice = result_.advice;
+    for (const auto& [name, listed] : unmatched_) AddName(*listed, advice.mutable_missing());
+    result_.needs_sync = list_.adopts() || !result_.reports.empty() || !result_.unknown.empty() ||
+                         !result_.unknown_checks.empty() || !advice.missing().empty() ||
+                         !advice.released().empty() || advice.adopted_size() != list_.adopted_size() ||
+                         advice.left_size() != list_.left_size();
+    return std::move(result_);
+  }
+
+ private:
+  const HostService* Match(const std::string& id, const std::string& name) {
+    const auto found = unmatched_.extract({id, name});
+    return found.empty() ? nullptr : found.mapped();
+  }
+
+  bool MayWrite(const v1::Instance& instance) const {
+    return options_.allows(caller_, NeedToWrite(instance));
+  }
+
+  // An empty `check` means any.
+  bool HasExpiredTtl(const v1::Instance& instance, const std::string& check = "") const {
+    const CatalogInstancePtr stored =
+        options_.registry->FindInstance(instance.namespace_(), instance.service(), instance.id());
+    return stored != nullptr && std::ranges::any_of(stored->ttl_checks, [&check](const CatalogTtlCheck& one) {
+             return one.lease == 0 && (check.empty() || one.id == check);
+           });
+  }
+
+  void Renew(const v1::Instance& instance) {
+    if (IsBoundToHost(instance)) result_.renewals.push_back(HeartbeatOf(instance));
+  }
+
+  void CompareUnlisted(const v1::Instance& instance, const AgentMark& mark) {
+    const int64_t number = instance.create_revision();
+    const bool is_silent = IsBoundToHost(instance) ? instance.expired() : HasExpiredTtl(instance);
+    const bool has_runs = std::ranges::any_of(instance.checks(), IsRunByAgent);
+    if (mark.owner == owner_) {
+      result_.unknown.push_back(instance);
+    } else if (!has_runs && (adopted_.contains(number) || (list_.adopts() && !is_silent))) {
+      result_.advice.add_adopted(number);
+      Renew(instance);
+    } else if (list_.adopts() && !is_silent && AdoptChecks(instance, instance.checks())) {
+      Renew(instance);
+    } else if (list_.adopts() || left_.contains(number)) {
+      result_.advice.add_left(number);
+    } else if (is_silent) {
+      // Until then, another agent of the same address may be keeping it.
+      result_.unknown.push_back(instance);
+    }
+  }
+
+  // Adopts those that an agent runs. Returns false, and adopts none, unless this agent can run them all.
+  template <typename Checks>
+  bool AdoptChecks(const v1::Instance& instance, const Checks& checks) {
+    if (!MayWrite(instance)) return false;
+    HostService service;
+    service.set_id(ServiceIdOf(instance));
+    service.set_name(instance.service());
+    for (const v1::Check& check : checks) {
+      if (!IsRunByAgent(check)) continue;
+      const AgentMark mark = AgentMarkOf(instance, check);
+      const std::optional<v1::Check> run = AdoptableRunOf(mark);
+      if (!run.has_value()) return false;
+      HostCheck& adopted = *service.add_checks();
+      adopted.set_id(check.id());
+      adopted.set_stamp(mark.stamp);
+      *adopted.mutable_run() = *run;
+    }
+    *result_.advice.add_adopted_checks() = std::move(service);
+    return true;
+  }
+
+  // For a check that the list lacks.
+  bool IsAbandoned(const v1::Instance& instance, const v1::Check& check, const AgentMark& mark) const {
+    if (mark.owner.empty() || mark.owner == owner_) return !mark.owner.empty();
+    if (!IsConsulNode(instance)) return IsRunByAgent(check);
+    // The check of a former host would fail all services of this one.
+    return (IsRunByAgent(check) || HasExpiredTtl(instance, check.id())) && MayWrite(instance);
+  }
+
+  // Returns false if a renewal would let callers believe a state that the agent has not confirmed.
+  bool CompareChecks(const v1::Instance& instance, const HostService& listed) {
+    bool is_confirmed = true;
+    int matched = 0;
+    std::vector<v1::Check> abandoned;
+    for (const v1::Check& check : instance.checks()) {
+      const AgentMark mark = AgentMarkOf(instance, check);
+      const auto known = std::ranges::find(listed.checks(), mark.stamp, &HostCheck::stamp);
+      if (known == listed.checks().end() || (IsConsulNode(instance) && mark.owner != owner_)) {
+        if (IsAbandoned(instance, check, mark)) abandoned.push_back(check);
+        continue;
+      }
+      ++matched;
+      if (IsRunByAgent(check) && !CompareState(instance, check, *known)) is_confirmed = false;
+    }
+    if (matched < listed.checks_size()) AddName(listed, result_.advice.mutable_missing());
+    if (!abandoned.empty() &&
+        !(list_.adopts() && !IsConsulNode(instance) && AdoptChecks(instance, abandoned))) {
+      auto& ids = result_.unknown_checks.emplace_back(instance, std::vector<std::string>()).second;
+      for (const v1::Check& check : abandoned) ids.push_back(check.id());
+    }
+    return is_confirmed;
+  }
+
+  // The result is that of CompareChecks().
+  bool CompareState(const v1::Instance& instance, const v1::Check& check, const HostCheck& known) {
+    const auto stored = std::ranges::find(instance.check_status(), check.id(), &v1::CheckStatus::id);
+    if (stored != instance.check_status().end() && stored->state() == known.state()) return true;
+    if (known.state() != v1::INSTANCE_STATE_UNSPECIFIED) {
+      v1::Heartbeat& report = result_.reports.emplace_back(HeartbeatOf(instance));
+      report.set_check(check.id());
+      report.set_state(known.state());
+      report.set_note(NoteOf(known.note()));
+    }
+    return !instance.expired() && known.state() != v1::INSTANCE_STATE_CRITICAL;
+  }
+
+  const ConsulDoorOptions& options_;
+  const Caller& caller_;
+  const internal::HostList& list_;
+  const std::string owner_;
+  const std::set<int64_t> adopted_, left_;
+  std::map<std::pair<std::string, std::string>, const HostService*> unmatched_;  // by ID and name
+  HostDifference result_;
+};
+
+}  // namespace
+
+HostDifference CompareHost(const ConsulDoorOptions& options, const Caller& caller, const std::string& node,
+                           const internal::HostList& list) {
+  HostComparison comparison(options, caller, list);
+  options.registry->VisitNode("default", node, [&](const v1::Instance& instance) {
+    if (instance.id() == InstanceIdOf(node, ServiceIdOf(instance))) comparison.CompareService(instance);
+    return true;
+  });
+  options.registry->VisitNode(kConsulNodes, node, [&](const v1::Instance& record) {
+    comparison.CompareNode(record);
+    return false;
+  });
+  return comparison.Finish();
+}
+
+v1::Heartbeat HeartbeatOf(const v1::Instance& instance) {
+  v1::Heartbeat heartbeat;
+  v1::InstanceId& id = *heartbeat.mutable_instance();
+  id.set_namespace_(instance.namespace_());
+  id.set_service(instance.service());
+  id.set_id(instance.id());
+  id.set_generation(instance.generation());
+  return heartbeat;
+}
+
+}  // namespace cairn::server
