@@ -71,3 +71,4 @@ watch:
 #   listen: 127.0.0.1:8500
 #   # default-token-file: /etc/cairn/web.token  # for requests without a token
 #   # host-ttl: 30s
+#   # config-dir: /etc/consul.d                 # Consul's JSON files of services and checks, or none

@@ -95,7 +95,7 @@ absl::Status Agent::Listen(const client::ClientOptions& cluster) {
     api_.Show(consul_.get());
   }
   if (dns_config_) {
-    dns_ = std::make_unique<LocalDns>(io_, *dns_config_, watched_);
+    dns_ = std::make_unique<LocalDns>(io_, *dns_config_, watched_, consul_.get());
     if (absl::Status listening = dns_->Listen(); !listening.ok()) return listening;
   }
   if (mdns_config_) mdns_ = std::make_unique<LocalMdns>(io_, log_, *mdns_config_);
@@ -140,6 +140,7 @@ absl::Status Agent::Apply(const AgentConfig& config) {
   files_.UpdateHealth(services_);
   files_.UpdateInstances(watched_);
   if (dns_ != nullptr) dns_->NoteChange();
+  if (consul_ != nullptr) consul_->Reload();
   return absl::OkStatus();
 }
 

@@ -81,9 +81,9 @@ class Agent {
   RenderedFiles files_;
   LocalApi api_;
   std::unique_ptr<LocalHttp> http_;
+  std::unique_ptr<ConsulListener> consul_;
   std::unique_ptr<LocalDns> dns_;
   std::unique_ptr<LocalMdns> mdns_;
-  std::unique_ptr<ConsulListener> consul_;
   boost::asio::steady_timer tick_timer_;
   bool is_stopping_ = false;
   bool update_is_posted_ = false;

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <mutex>
-#include <optional>
 #include <thread>
 #include <utility>
 
@@ -15,62 +15,24 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "boost/asio/co_spawn.hpp"
+#include "boost/asio/post.hpp"
+#include "boost/asio/use_future.hpp"
 #include "client/credential_files.h"
-#include "common/http/client_connection.h"
 #include "common/http/client_tls.h"
 #include "common/http/login_files.h"
+#include "common/http/request_thread.h"
+#include "common/http/server_links.h"
 #include "common/message_text.h"
 #include "common/saved_text.h"
 
 namespace cairn::client::bridge {
 namespace {
 
-namespace asio = boost::asio;
-using TlsContext = std::shared_ptr<asio::ssl::context>;
-
-constexpr size_t kBodyLimit = size_t{256} << 20;
 constexpr absl::Duration kConnectLimit = absl::Seconds(3), kTlsFilesAge = absl::Seconds(30);
 constexpr std::chrono::milliseconds kStopLatency(100);
+constexpr std::chrono::seconds kLongestIdleTime(300);
 
-// One connection, with the loop that its caller's thread runs.
-class Link {
- public:
-  Link(size_t server, const server::Url& url, TlsContext tls)
-      : server_(server), tls_(std::move(tls)), route_{.url = url, .tls = tls_.get()} {}
-
-  size_t server() const { return server_; }
-  bool is_late() const { return connection_.is_late(); }
-
-  absl::StatusOr<HttpAnswer> Ask(const std::string& request, absl::Duration limit,
-                                 const std::atomic<bool>& stop) {
-    std::optional<HttpAnswer> answer;
-    io_.restart();
-    asio::co_spawn(io_, Exchange(request, limit),
-                   [&answer](const std::exception_ptr&, HttpAnswer got) { answer = std::move(got); });
-    while (!answer.has_value()) {
-      io_.run_one_for(kStopLatency);
-      if (stop) connection_.Cancel();
-    }
-    if (answer->status == 0) return absl::UnavailableError(connection_.Problem());
-    return *std::move(answer);
-  }
-
- private:
-  asio::awaitable<HttpAnswer> Exchange(const std::string& request, absl::Duration limit) {
-    if (!is_open_) is_open_ = co_await connection_.Open(route_);
-    if (!is_open_) co_return HttpAnswer();
-    connection_.StartClock(limit);
-    co_return co_await connection_.Ask(request, kBodyLimit);
-  }
-
-  const size_t server_;
-  const TlsContext tls_;
-  const ClientConnection::Route route_;
-  asio::io_context io_{1};
-  server::NameLookups names_{io_, 1};
-  ClientConnection connection_{io_.get_executor(), names_, kConnectLimit};
-  bool is_open_ = false;
-};
+using TlsContext = ServerLinks::Tls;
 
 absl::Status JudgeAnswer(const Request& request, const HttpAnswer& answer) {
   const bool is_read = std::string_view(request.method) == "GET";
@@ -96,6 +58,9 @@ class HttpServers final : public Servers {
  public:
   HttpServers(ServerOptions options, std::vector<server::CheckUrl> urls, const std::atomic<bool>& stop)
       : options_(std::move(options)), urls_(std::move(urls)), stop_(stop) {}
+  ~HttpServers() override {
+    boost::asio::post(thread_.executor(), boost::asio::use_future([this] { links_.CloseIdle(); })).wait();
+  }
 
   absl::StatusOr<Answer> Ask(const Request& request) override {
     std::vector<std::string> problems;
@@ -152,57 +117,52 @@ class HttpServers final : public Servers {
       return status;
     const absl::StatusOr<TlsPems> pems = ReadTlsPems(options_.ca_file, options_.cert_file, options_.key_file);
     if (!pems.ok()) return pems.status();
-    absl::StatusOr<asio::ssl::context> context = ClientTlsWithCertificate(pems->ca, pems->cert, pems->key);
+    absl::StatusOr<boost::asio::ssl::context> context =
+        ClientTlsWithCertificate(pems->ca, pems->cert, pems->key);
     if (!context.ok()) return context.status();
-    return std::make_shared<asio::ssl::context>(*std::move(context));
+    return std::make_shared<boost::asio::ssl::context>(*std::move(context));
   }
 
   absl::StatusOr<HttpAnswer> AskServer(size_t server, const Request& request) {
     const server::CheckUrl& url = urls_[server];
     const absl::StatusOr<std::string> login = LoginFor(url);
     if (!login.ok()) return absl::UnavailableError(login.status().message());
-    const std::string text =
-        absl::StrCat(request.method, " ", url.path, request.path, " HTTP/1.1\r\nHost: ", url.HostHeader(),
-                     "\r\nUser-Agent: cairn-bridge\r\nAccept: application/json\r\n", *login,
-                     request.body.empty() ? "" : "Content-Type: application/json\r\n",
-                     "Content-Length: ", request.body.size(), "\r\n\r\n", request.body);
-    // The server may have closed an idle connection. All requests of the bridge can be repeated.
-    if (std::unique_ptr<Link> idle = TakeIdle(server)) {
-      absl::StatusOr<HttpAnswer> answer = idle->Ask(text, request.time_limit, stop_);
-      if (answer.ok() || idle->is_late()) return Keep(std::move(idle), std::move(answer));
-    }
     const absl::StatusOr<TlsContext> tls = url.tls ? Tls() : TlsContext();
     if (!tls.ok()) return tls.status();
-    auto link = std::make_unique<Link>(server, url, *tls);
-    absl::StatusOr<HttpAnswer> answer = link->Ask(text, request.time_limit, stop_);
-    return Keep(std::move(link), std::move(answer));
-  }
-
-  std::unique_ptr<Link> TakeIdle(size_t server) {
-    const std::scoped_lock lock(mutex_);
-    std::erase_if(idle_, [server](const auto& link) { return link->server() != server; });
-    if (idle_.empty()) return nullptr;
-    std::unique_ptr<Link> link = std::move(idle_.back());
-    idle_.pop_back();
-    return link;
-  }
-
-  absl::StatusOr<HttpAnswer> Keep(std::unique_ptr<Link> link, absl::StatusOr<HttpAnswer> answer) {
-    const std::scoped_lock lock(mutex_);
-    if (answer.ok()) {
-      idle_.push_back(std::move(link));
-    } else {
-      idle_.clear();  // A firewall that has dropped this connection has probably dropped the others too.
+    // A cancellation may come after the answer, so it shares the call.
+    const auto call = std::make_shared<ServerCall>(
+        ServerCall{.method = request.method,
+                   .target = url.path + request.path,
+                   .headers = absl::StrCat("User-Agent: cairn-bridge\r\nAccept: application/json\r\n", *login,
+                                           request.body.empty() ? "" : "Content-Type: application/json\r\n"),
+                   .body = request.body,
+                   .time_limit = request.time_limit,
+                   .connect_limit = kConnectLimit});
+    const std::future<void> ended =
+        boost::asio::co_spawn(thread_.executor(), Send(server, *call, *tls), boost::asio::use_future);
+    while (ended.wait_for(kStopLatency) != std::future_status::ready) {
+      if (stop_) boost::asio::post(thread_.executor(), [call] { call->Cancel(); });
     }
-    return answer;
+    if (call->answer.status == 0) return absl::UnavailableError(call->problem);
+    return std::move(call->answer);
+  }
+
+  boost::asio::awaitable<void> Send(size_t server, ServerCall& call, TlsContext tls) {
+    links_.Use(server);
+    co_await links_.Send(server, call, tls);
+    // A firewall that has dropped this connection has probably dropped the others too.
+    if (call.answer.status == 0) links_.CloseIdle();
+    // All requests of the bridge can be repeated.
+    if (call.met_closed_link) co_await links_.Send(server, call, tls);
   }
 
   const ServerOptions options_;
   const std::vector<server::CheckUrl> urls_;
   const std::atomic<bool>& stop_;
   std::atomic<size_t> current_ = 0;
-  std::mutex mutex_;  // for the rest
-  std::vector<std::unique_ptr<Link>> idle_;
+  RequestThread thread_;
+  ServerLinks links_{thread_.executor(), thread_.names(), urls_, kLongestIdleTime};  // used on that thread
+  std::mutex mutex_;                                                                 // for the rest
   TlsContext tls_;
   absl::Time tls_read_at_ = absl::InfinitePast();
 };

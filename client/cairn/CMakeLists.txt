@@ -8,9 +8,9 @@ cairn_library(cairn_commands UNOPTIMISED
 # Tests start the local build thousands of times. It omits tcmalloc, whose setup would take a third of each start.
 set(allocator $<$<NOT:$<BOOL:${CAIRN_LOCAL_BUILD}>>:cairn_malloc>)
 cairn_program(cairn SOURCES main.cc LINK ${allocator} cairn_commands cairn_crash_report)
-cairn_link_first(cairn cairn_gossip cairn_agent_consul cairn_http_client cairn_unit_common cairn_unit_storage
-                 cairn_messages cairn_client cairn_bridge cairn_unit_recovery_warm cairn_unit_common_cold
-                 cairn_unit_client_cold)
+cairn_link_first(cairn cairn_gossip cairn_agent_http cairn_agent_consul cairn_http_client cairn_unit_common
+                 cairn_unit_storage cairn_messages cairn_client cairn_bridge cairn_unit_recovery_warm
+                 cairn_unit_common_cold cairn_unit_client_cold)
 if(CAIRN_LOCAL_BUILD)
   set(linker ${PROJECT_SOURCE_DIR}/cmake/link_archives.sh)
   set_target_properties(cairn PROPERTIES CXX_LINKER_LAUNCHER ${linker} LINK_DEPENDS ${linker})

@@ -3,6 +3,7 @@
 unset(cairn_unit)
 cairn_library(cairn_http_client
   SOURCES answer_head.cc ask_once.cc client_connection.cc client_tls.cc login_files.cc request_thread.cc
+          server_links.cc
   SEPARATE asio_ssl.cc
   LINK cairn_names cairn_net cairn_x509 OpenSSL::SSL)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

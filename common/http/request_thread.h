@@ -1,4 +1,4 @@
-// Runs a member's requests to other servers away from its core loop, and words their failures.
+// Runs requests to other servers on a thread of its own, and words the failures of a member's requests.
 //
 // Thread safety: Run() from any one thread. The coroutines and their callbacks run on the own thread.
 // Lifetime:      the destructor drops the requests under way. Declare it after all that they use.

@@ -1,7 +1,11 @@
 """`cairn agent` with its port for Consul's clients, and hosts that can die."""
 
+import contextlib
+import http.server
 import json
+import signal
 import subprocess
+import threading
 
 from .agent import Agent
 from .cluster import free_port
@@ -14,15 +18,17 @@ from .waiting import wait_until
 class ConsulAgent(Agent):
     """`api` calls its port. `settings` go into the file's section, with hyphens for underscores."""
 
-    def __init__(self, cli, endpoints, *options, port=None, **settings):
+    def __init__(self, cli, endpoints, *options, port=None, other_settings="", **settings):
         super().__init__(str(cli), endpoints)
+        self.other_settings, self.list_file = other_settings, self.path / "snapshots" / "consul.services"
         self.options, self.endpoint = [str(option) for option in options], f"127.0.0.1:{port or free_port()}"
         self.api = ConsulApi(self.endpoint)
         self.set(**settings)
 
     def set(self, **settings):
-        section = {"listen": self.endpoint} | {name.replace("_", "-"): str(value) for name, value in settings.items()}
-        self.write(f"consul: {json.dumps(section)}\n")
+        section = {"listen": self.endpoint, "config-dir": "none"}
+        section |= {name.replace("_", "-"): str(value) for name, value in settings.items()}
+        self.write(f"{self.other_settings}consul: {json.dumps(section)}\n")
 
     def report(self):
         return self.get("/health")["consul"]
@@ -32,6 +38,17 @@ class ConsulAgent(Agent):
         report = wait_until(lambda: (now := self.report())["heartbeat_confirmed"] and now, WAIT_SECONDS, "a heartbeat")
         return next(member for member in cluster.members if report["member"].endswith(member.endpoint))
 
+    def restart(self, keeps_list=True):
+        self.stop(signal.SIGKILL)
+        if not keeps_list:
+            self.list_file.unlink()
+        self.start()
+
+    def await_heartbeats(self, count=1):
+        for _ in range(count):
+            age = wait_until(lambda: (now := self.report()["heartbeat_age_ms"]) > 500 and now, WAIT_SECONDS, "a pause")
+            wait_until(lambda age=age: self.report()["heartbeat_age_ms"] < age, WAIT_SECONDS, "a heartbeat", every=0.05)
+
     def __enter__(self):
         self.start()
         return self
@@ -39,6 +56,26 @@ class ConsulAgent(Agent):
     def __exit__(self, *_):
         print(self.log())
         self.close()
+
+
+@contextlib.contextmanager
+def health_page():
+    """Listens only on 127.0.0.1. Its `status` can be changed, and `check` is a check of it for Consul's API."""
+
+    class Page(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.server.headers = self.headers
+            self.send_response(self.server.status)
+            self.end_headers()
+
+        def log_message(self, *_):
+            pass
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Page) as page:
+        page.status, page.check = 200, {"HTTP": f"http://localhost:{page.server_port}/", "Interval": "1s"}
+        threading.Thread(target=page.serve_forever, args=(0.05,), daemon=True).start()
+        yield page
+        page.shutdown()
 
 
 def secure_for_agents(cli, cluster, folder):
@@ -87,9 +124,13 @@ class Host(NamespacedMember):
 
 
 def host_with_agent(cli, cluster, number):
-    """Its agent has the default settings."""
-    (file := cluster.directory / "agent.yaml").write_text("consul:\n")
-    return Host(cluster, number, [str(cli), "agent", "--config", str(file), "--endpoints", ",".join(cluster.endpoints)])
+    """Its agent has the default settings, but reads no files of this machine. `state` is the folder of its list."""
+    (file := cluster.directory / "agent.yaml").write_text("consul: {config-dir: none}\n")
+    state = cluster.directory / f"state{number}"
+    command = [str(cli), "agent", "--config", str(file), "--endpoints", ",".join(cluster.endpoints)]
+    host = Host(cluster, number, ["env", f"STATE_DIRECTORY={state}", *command])
+    host.state = state
+    return host
 
 
 def consul_agent_command(program, folder, address, **settings):

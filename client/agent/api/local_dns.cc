@@ -31,11 +31,17 @@ server::DnsResponderOptions ResponderOptionsOf(const DnsConfig& config) {
   return options;
 }
 
+WatchConfig InLowerCase(const server::DnsSubject& subject) {
+  return {absl::AsciiStrToLower(subject.name_space), absl::AsciiStrToLower(subject.service)};
+}
+
 }  // namespace
 
-LocalDns::LocalDns(boost::asio::io_context& io, const DnsConfig& config, const WatchedServices& watched)
+LocalDns::LocalDns(boost::asio::io_context& io, const DnsConfig& config, const WatchedServices& watched,
+                   ConsulListener* consul)
     : address_(config.listen),
       watched_(watched),
+      consul_(consul),
       responder_(ResponderOptionsOf(config), *this, std::random_device{}()),
       server_(io, DnsLimits(), responder_),
       acceptor_(io),
@@ -73,11 +79,34 @@ void LocalDns::Accept() {
       }));
 }
 
+bool LocalDns::IsWatched(const server::DnsSubject& subject) const {
+  return watched_.Knows(InLowerCase(subject)) || watched_.Knows({subject.name_space, subject.service});
+}
+
+// As in the responder, the query's own spelling counts only if the name in lower case has no instances.
+bool LocalDns::Fetch(const server::DnsSubject& subject) {
+  if (consul_ == nullptr || subject.kind != server::DnsSubject::Kind::kService || IsWatched(subject))
+    return false;
+  if (consul_->Fetch(InLowerCase(subject))) return true;
+  const FetchedService lower = consul_->Find(InLowerCase(subject));
+  return lower.list != nullptr && lower.list->instances().empty() &&
+         consul_->Fetch({subject.name_space, subject.service});
+}
+
+void LocalDns::UpdateDatacenter(std::string* name) const {
+  if (consul_ != nullptr) consul_->UpdateDatacenter(name);
+}
+
 bool LocalDns::Knows(const server::DnsSubject& subject) const {
-  return subject.kind != server::DnsSubject::Kind::kService ||
-         watched_.Knows(
-             {absl::AsciiStrToLower(subject.name_space), absl::AsciiStrToLower(subject.service)}) ||
-         watched_.Knows({subject.name_space, subject.service});
+  if (subject.kind != server::DnsSubject::Kind::kService || IsWatched(subject)) return true;
+  if (consul_ == nullptr) return false;
+  const FetchedService lower = consul_->Find(InLowerCase(subject));
+  return lower.list != nullptr && (!lower.list->instances().empty() ||
+                                   consul_->Find({subject.name_space, subject.service}).list != nullptr);
+}
+
+LocalDns::Version LocalDns::VersionOf(const std::string& name_space, const std::string& service) const {
+  return {changes_, consul_ == nullptr ? 0 : consul_->Find({name_space, service}).version};
 }
 
 void LocalDns::Visit(const std::string& name_space, const std::string& service, const Visitor& visit) const {
@@ -88,10 +117,14 @@ void LocalDns::Visit(const std::string& name_space, const std::string& service, 
     return;
   }
   const std::shared_ptr<const client::ServiceState> state = watched_.StateOf({name_space, service});
-  if (state == nullptr) return;
-  for (const v1::Instance& instance : state->instances) {
-    if (!visit(instance)) return;
-  }
+  const auto visit_all = [&visit](const auto& instances) {
+    for (const v1::Instance& instance : instances) {
+      if (!visit(instance)) return;
+    }
+  };
+  if (state != nullptr) return visit_all(state->instances);
+  const FetchedService fetched = consul_ == nullptr ? FetchedService() : consul_->Find({name_space, service});
+  if (fetched.list != nullptr) visit_all(fetched.list->instances());
 }
 
 }  // namespace cairn::agent

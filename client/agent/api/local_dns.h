@@ -13,6 +13,7 @@
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/tcp.hpp"
 #include "boost/asio/steady_timer.hpp"
+#include "client/agent/consul/consul_listener.h"
 #include "client/agent/services/watched_services.h"
 #include "client/agent/shared/settings.h"
 #include "common/dns/dns_responder.h"
@@ -23,7 +24,9 @@ namespace cairn::agent {
 
 class LocalDns final : private server::DnsSource {
  public:
-  LocalDns(boost::asio::io_context& io, const DnsConfig& config, const WatchedServices& watched);
+  // `consul` may be null. It fetches the services that are not watched.
+  LocalDns(boost::asio::io_context& io, const DnsConfig& config, const WatchedServices& watched,
+           ConsulListener* consul);
 
   // UNAVAILABLE if the port cannot be used.
   absl::Status Listen();
@@ -31,15 +34,19 @@ class LocalDns final : private server::DnsSource {
   void NoteChange() { ++changes_; }
 
  private:
+  bool Fetch(const server::DnsSubject& subject) override;
+  void UpdateDatacenter(std::string* name) const override;
   bool Knows(const server::DnsSubject& subject) const override;
   void Visit(const std::string& name_space, const std::string& service, const Visitor& visit) const override;
-  Version VersionOf(const std::string&, const std::string&) const override { return {changes_, 0}; }
+  Version VersionOf(const std::string& name_space, const std::string& service) const override;
   uint32_t Serial() const override { return static_cast<uint32_t>(changes_); }
 
+  bool IsWatched(const server::DnsSubject& subject) const;
   void Accept();
 
   const HostPort address_;
   const WatchedServices& watched_;
+  ConsulListener* const consul_;
   uint64_t changes_ = 0;
   server::DnsResponder responder_;
   server::DnsServer server_;

@@ -18,6 +18,8 @@
 
 namespace cairn::agent {
 
+class HttpServer;
+
 struct LocalRequest {
   std::string method;
   std::string target;  // path and query, as sent
@@ -46,11 +48,9 @@ class LocalHttp {
   uint16_t port() const;
 
  private:
-  class Connection;
-  struct Shared;
-  explicit LocalHttp(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
+  explicit LocalHttp(std::unique_ptr<HttpServer> server);
 
-  std::shared_ptr<Shared> shared_;
+  const std::unique_ptr<HttpServer> server_;
 };
 
 }  // namespace cairn::agent

@@ -16,7 +16,7 @@ CheckRunner::CheckRunner(boost::asio::io_context& io, CheckConfig config, std::m
       config_(std::move(config)),
       random_(random),
       on_change_(std::move(on_change)),
-      state_(config_.passing_after, config_.failing_after),
+      state_(config_.passing_after, config_.failing_after, config_.warning_after),
       timer_(io) {
   const double chance = std::uniform_real_distribution<double>(0, 1)(random_);
   RunAfter(std::min(kFirstWithin, config_.interval) * chance);

@@ -19,15 +19,18 @@ struct CheckResult {
 
 class CheckState {
  public:
-  CheckState(int passing_after, int failing_after)
-      : passing_after_(passing_after), failing_after_(failing_after) {}
+  CheckState(int passing_after, int failing_after, int warning_after = 0)
+      : passing_after_(passing_after), failing_after_(failing_after), warning_after_(warning_after) {}
 
   // True: the state is another now.
   bool Record(CheckResult::Outcome outcome) {
     const bool failing = outcome == CheckResult::Outcome::kFailing;
     in_a_row_ = failing == last_failed_ ? in_a_row_ + 1 : 1;
     last_failed_ = failing;
-    if (in_a_row_ < (failing ? failing_after_ : passing_after_)) return false;
+    if (in_a_row_ < (failing ? failing_after_ : passing_after_)) {
+      if (!failing || in_a_row_ != warning_after_ || state_ != v1::INSTANCE_STATE_PASSING) return false;
+      outcome = CheckResult::Outcome::kWarning;
+    }
     const v1::InstanceState before = state_;
     switch (outcome) {
       case CheckResult::Outcome::kPassing:
@@ -49,6 +52,7 @@ class CheckState {
  private:
   int passing_after_;
   int failing_after_;
+  int warning_after_;
   int in_a_row_ = 0;
   bool last_failed_ = false;
   v1::InstanceState state_ = v1::INSTANCE_STATE_STARTING;

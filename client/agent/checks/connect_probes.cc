@@ -24,6 +24,19 @@ boost::asio::ssl::context& TlsOf(const CheckConfig& check) {
   return contexts.at(key);
 }
 
+// The metadata services of clouds are link-local.
+absl::Status CheckRedirectTarget(const ClientConnection::Endpoint& target) {
+  namespace ip = boost::asio::ip;
+  ip::address address = target.address();
+  if (address.is_v6() && address.to_v6().is_v4_mapped())
+    address = ip::make_address_v4(ip::v4_mapped, address.to_v6());
+  const bool is_link_local =
+      address.is_v6() ? address.to_v6().is_link_local() : (address.to_v4().to_uint() >> 16) == 0xa9fe;
+  return is_link_local
+             ? absl::FailedPreconditionError("the agent follows no redirect to a link-local address")
+             : absl::OkStatus();
+}
+
 // Runs one TCP or HTTP check. It resolves the host on its own thread, so a slow lookup delays no other check.
 struct Attempt {
   Attempt(boost::asio::io_context& io, CheckConfig config, Probe::Done tell,
@@ -36,8 +49,9 @@ struct Attempt {
   boost::asio::awaitable<CheckResult> Run() {
     server::HttpCheckRequest request(check.host, check.port, HttpCheckOf(check), check.tls_server_name);
     while (true) {
-      const ClientConnection::Route route{request.url(), request.url().tls ? &TlsOf(check) : nullptr,
-                                          request.tls_server_name()};
+      ClientConnection::Route route{request.url(), request.url().tls ? &TlsOf(check) : nullptr,
+                                    request.tls_server_name()};
+      if (!absl::EqualsIgnoreCase(route.url.host, check.host)) route.check_address = CheckRedirectTarget;
       const bool is_open = co_await connection.Open(route);
       if (!is_open) co_return Failed(route.url);
       if (check.kind == CheckConfig::Kind::kTcp)
@@ -51,9 +65,8 @@ struct Attempt {
             answer.passes() ? Outcome::kPassing : (answer.warns() ? Outcome::kWarning : Outcome::kFailing),
             text};
       absl::Status followed = request.Follow(answer.status, answer.location);
-      // The agent has no rules for targets, so a service can redirect it only within the host that the file
-      // names.
-      if (!absl::EqualsIgnoreCase(request.url().host, check.host))
+      if (check.redirects != CheckConfig::Redirects::kToAnyHost &&
+          !absl::EqualsIgnoreCase(request.url().host, check.host))
         followed = absl::FailedPreconditionError("the agent follows no redirect to another host");
       if (!followed.ok())
         co_return CheckResult{Outcome::kFailing, absl::StrCat(text, ": ", followed.message())};

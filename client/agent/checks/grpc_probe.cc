@@ -6,6 +6,8 @@
 #include "absl/time/clock.h"
 #include "boost/asio/post.hpp"
 #include "client/agent/checks/probe.h"
+#include "common/crypto/system_authorities.h"
+#include "common/file.h"
 #include "grpcpp/generic/generic_stub.h"
 #include "grpcpp/grpcpp.h"
 #include "grpcpp/impl/codegen/proto_utils.h"
@@ -23,9 +25,22 @@ std::shared_ptr<grpc::Channel> Connect(const CheckConfig& check) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  std::shared_ptr<grpc::ChannelCredentials> credentials = grpc::InsecureChannelCredentials();
+  if (check.tls && !check.tls_server_name.empty()) arguments.SetSslTargetNameOverride(check.tls_server_name);
+  if (check.tls && check.tls_skip_verify) {
+    grpc::experimental::TlsChannelCredentialsOptions options;
+    options.set_verify_server_certs(false);
+    options.set_check_call_host(false);
+    options.set_certificate_verifier(std::make_shared<grpc::experimental::NoOpCertificateVerifier>());
+    credentials = grpc::experimental::TlsCredentials(options);
+  } else if (check.tls) {
+    credentials = grpc::SslCredentials({.pem_root_certs = ReadWholeFile(SystemAuthoritiesFile()).bytes,
+                                        .pem_private_key = "",
+                                        .pem_cert_chain = ""});
+  }
   return grpc::CreateCustomChannel(
-      absl::StrCat(v6 ? absl::StrCat("[", check.host, "]") : check.host, ":", check.port),
-      grpc::InsecureChannelCredentials(), arguments);
+      absl::StrCat(v6 ? absl::StrCat("[", check.host, "]") : check.host, ":", check.port), credentials,
+      arguments);
 }
 
 CheckResult JudgeGrpc(const grpc::Status& status, const HealthCheckResponse& response) {

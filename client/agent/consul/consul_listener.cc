@@ -10,8 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "boost/asio/co_spawn.hpp"
 #include "boost/asio/detached.hpp"
+#include "boost/asio/post.hpp"
+#include "client/agent/consul/dns_lookups.h"
 #include "client/agent/consul/forwarding.h"
-#include "common/listen_backlog.h"
 
 namespace cairn::agent {
 namespace {
@@ -22,9 +23,20 @@ class RunningConsulListener final : public ConsulListener {
                         Logger& log, std::function<void(const std::string&)> on_node)
       : config_(std::move(config)),
         logins_(std::move(logins)),
-        members_(io_, std::move(members), logins_, log, [this] { heartbeat_.BeatNow(); }),
-        heartbeat_(io_, config_, members_, logins_, log, std::move(on_node)),
-        forwarding_(members_, heartbeat_, logins_) {}
+        members_(io_, std::move(members), logins_, log,
+                 [this] {
+                   heartbeat_.BeatNow();
+                   writes_.OnMove();
+                 }),
+        heartbeat_(io_, config_, members_, logins_, log,
+                   {.on_node = std::move(on_node),
+                    .summary = [this] { return services_.Summary(); },
+                    .on_compared = [this](bool differs) { services_.OnCompared(differs); }}),
+        writes_(io_, members_, heartbeat_, config_.listen.port),
+        services_(io_, config_, writes_, heartbeat_, logins_, log),
+        dns_lookups_(io_, members_, logins_, log),
+        forwarding_(members_, heartbeat_, writes_, services_, logins_),
+        server_(io_.get_executor(), forwarding_.ServerOptions()) {}
 
   ~RunningConsulListener() override {
     io_.stop();
@@ -34,27 +46,30 @@ class RunningConsulListener final : public ConsulListener {
   }
 
   absl::Status Listen() {
-    using boost::asio::ip::tcp;
-    boost::system::error_code error;
-    tcp::acceptor acceptor(io_);
-    const tcp::endpoint endpoint(boost::asio::ip::make_address(config_.listen.host, error),
-                                 config_.listen.port);
-    if (!error) error = acceptor.open(endpoint.protocol(), error);
-    if (!error) error = acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-    if (!error) error = acceptor.bind(endpoint, error);
-    if (!error) error = acceptor.listen(kListenBacklog, error);
-    if (error) {
+    if (const absl::Status status = server_.Listen(config_.listen.host, config_.listen.port); !status.ok()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "cannot listen on ", config_.listen.host, ":", config_.listen.port, " for Consul's clients: ",
-          error.message(), ". Stop Consul's agent on this host, or change listen under consul:"));
+          status.message(), ". Stop Consul's agent on this host, or change listen under consul:"));
     }
     UpdateReport();
     boost::asio::co_spawn(io_, members_.Run(), boost::asio::detached);
     boost::asio::co_spawn(io_, heartbeat_.Run(), boost::asio::detached);
-    boost::asio::co_spawn(io_, forwarding_.Accept(std::move(acceptor)), boost::asio::detached);
+    boost::asio::co_spawn(io_, services_.Run(), boost::asio::detached);
     boost::asio::co_spawn(io_, KeepReport(), boost::asio::detached);
     thread_ = std::thread([this] { io_.run(); });
     return absl::OkStatus();
+  }
+
+  void Reload() override {
+    boost::asio::post(io_, [this] { services_.ReloadSoon(); });
+  }
+
+  bool Fetch(const WatchConfig& service) override { return dns_lookups_.Fetch(service); }
+  FetchedService Find(const WatchConfig& service) const override { return dns_lookups_.Find(service); }
+
+  void UpdateDatacenter(std::string* name) const override {
+    const std::scoped_lock lock(mutex_);
+    if (!datacenter_.empty()) *name = datacenter_;
   }
 
   nlohmann::ordered_json Report() const override {
@@ -83,12 +98,15 @@ class RunningConsulListener final : public ConsulListener {
                                      {"node", heartbeat_.node()},
                                      {"heartbeat_confirmed", heartbeat_.confirmed_at().has_value()},
                                      {"heartbeat_age_ms", absl::ToInt64Milliseconds(absl::FromChrono(age))},
-                                     {"connections", forwarding_.connections()}};
-    const std::string problem =
+                                     {"connections", server_.connections()},
+                                     {"services", services_.size()}};
+    std::string problem =
         members_.reachable().ok() ? heartbeat_.problem() : std::string(members_.reachable().message());
+    if (problem.empty()) problem = services_.problem();
     if (!problem.empty()) report["problem"] = problem;
     const std::scoped_lock lock(mutex_);
     report_ = std::move(report);
+    datacenter_ = heartbeat_.datacenter();
   }
 
   const ConsulConfig config_;
@@ -97,9 +115,14 @@ class RunningConsulListener final : public ConsulListener {
   Loop io_;
   MemberChoice members_;
   HostHeartbeat heartbeat_;
+  FencedWrites writes_;
+  HostServices services_;
+  DnsLookups dns_lookups_;
   Forwarding forwarding_;
+  HttpServer server_;
   mutable std::mutex mutex_;
-  nlohmann::ordered_json report_;
+  nlohmann::ordered_json report_ ABSL_GUARDED_BY(mutex_);
+  std::string datacenter_ ABSL_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 

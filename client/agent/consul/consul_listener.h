@@ -5,6 +5,7 @@
 #ifndef CAIRN_CLIENT_AGENT_CONSUL_CONSUL_LISTENER_H_
 #define CAIRN_CLIENT_AGENT_CONSUL_CONSUL_LISTENER_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -17,6 +18,11 @@
 
 namespace cairn::agent {
 
+struct FetchedService {
+  std::shared_ptr<const v1::DiscoverResponse> list;  // null until a member has answered
+  uint64_t version = 0;                              // Each new list has a higher one.
+};
+
 class ConsulListener {
  public:
   // It does not wait for the cluster. FAILED_PRECONDITION: the port is taken. INVALID_ARGUMENT: a file cannot
@@ -28,8 +34,17 @@ class ConsulListener {
   // Closes all connections. The host's sessions and services last until their TTL ends.
   virtual ~ConsulListener() = default;
 
-  // For /health. It is at most a quarter of a second old.
-  virtual nlohmann::ordered_json Report() const = 0;
+  // Reads the folder of Consul's definitions again, in the background.
+  virtual void Reload() = 0;
+
+  // For DNS. Fetch() asks a member for a service whose list is old or missing. It returns true if the answer
+  // is worth a short wait.
+  virtual bool Fetch(const WatchConfig& service) = 0;
+  virtual FetchedService Find(const WatchConfig& service) const = 0;
+
+  // These two are at most a quarter of a second old. The name stays as it is until a member has told it.
+  virtual void UpdateDatacenter(std::string* name) const = 0;
+  virtual nlohmann::ordered_json Report() const = 0;  // for /health
 };
 
 }  // namespace cairn::agent

@@ -1,40 +1,41 @@
-// Serves the connections of this machine's programs, and forwards each request to the chosen member.
+// Answers the requests of this machine's programs. It sends reads to the chosen member itself, and passes the
+// others on.
 //
 // Thread safety: the listener's thread.
 #ifndef CAIRN_CLIENT_AGENT_CONSUL_FORWARDING_H_
 #define CAIRN_CLIENT_AGENT_CONSUL_FORWARDING_H_
 
-#include <list>
+#include <optional>
 
-#include "boost/asio/ip/tcp.hpp"
-#include "client/agent/consul/host_heartbeat.h"
-#include "client/agent/consul/member_choice.h"
+#include "client/agent/consul/host_services.h"
+#include "client/agent/consul/last_answers.h"
 
 namespace cairn::agent {
 
 class Forwarding {
  public:
   // All references are borrowed.
-  Forwarding(MemberChoice& members, HostHeartbeat& heartbeat, const FreshLogins& logins)
-      : members_(members), heartbeat_(heartbeat), logins_(logins) {}
+  Forwarding(MemberChoice& members, HostHeartbeat& heartbeat, FencedWrites& writes, HostServices& services,
+             const FreshLogins& logins)
+      : members_(members), heartbeat_(heartbeat), writes_(writes), services_(services), logins_(logins) {}
 
-  // Never ends.
-  Async<void> Accept(boost::asio::ip::tcp::acceptor acceptor);
-  size_t connections() const { return programs_.size(); }
+  // The result uses this object.
+  HttpServer::Options ServerOptions();
 
  private:
-  struct Program;
+  struct Query;
 
-  Async<void> Serve(boost::asio::ip::tcp::socket socket);
-  bool MakeRoom();
-  // Returns false if the connection must end.
-  Async<bool> ServeRequest(Program& program);
-  Async<HttpAnswer> Forward(Program& program, MemberCall call);
+  Async<HttpAnswer> Answer(ProgramRequest request, Program& program);
+  Async<HttpAnswer> Read(ProgramCall request, Program& program);
+  // Returns false if no member could answer. The call then has the error.
+  Async<bool> AskMembers(Query& query);
 
   MemberChoice& members_;
   HostHeartbeat& heartbeat_;
+  FencedWrites& writes_;
+  HostServices& services_;
   const FreshLogins& logins_;
-  std::list<Program*> programs_;  // The one that has waited longest for a request is first.
+  LastAnswers last_answers_;
 };
 
 }  // namespace cairn::agent

@@ -28,26 +28,28 @@ std::optional<address> AddressInText(const std::string& text) {
   return error ? std::nullopt : std::optional(parsed);
 }
 
-// `path` is a JSON pointer. Returns "" if the answer has no such text.
-std::string TextInAnswer(const HttpAnswer& answer, const char* path) {
+// `path` is a JSON pointer. Returns null if the answer has no such field.
+nlohmann::json FieldInAnswer(const HttpAnswer& answer, const char* path) {
   const auto json = nlohmann::json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
   const nlohmann::json::json_pointer pointer(path);
-  return answer.passes() && json.contains(pointer) && json[pointer].is_string()
-             ? json[pointer].get<std::string>()
-             : "";
+  return answer.passes() && json.contains(pointer) ? json[pointer] : nullptr;
+}
+
+std::string TextInAnswer(const HttpAnswer& answer, const char* path) {
+  const nlohmann::json field = FieldInAnswer(answer, path);
+  return field.is_string() ? field.get<std::string>() : "";
 }
 
 }  // namespace
 
 HostHeartbeat::HostHeartbeat(boost::asio::io_context& io, const ConsulConfig& config, MemberChoice& members,
-                             const FreshLogins& logins, Logger& log,
-                             std::function<void(const std::string&)> on_node)
+                             const FreshLogins& logins, Logger& log, Hooks hooks)
     : io_(io),
       config_(config),
       members_(members),
       logins_(logins),
       log_(log),
-      on_node_(std::move(on_node)),
+      hooks_(std::move(hooks)),
       binding_header_(
           absl::StrCat(consul_host::kTtlHeader, ": ", absl::ToInt64Seconds(config.host_ttl), "\r\n")),
       address_(config.address.empty() ? AddressTowards(io, members.all()) : AddressInText(config.address)),
@@ -79,10 +81,10 @@ void HostHeartbeat::BeatNow() {
   due_.WakeAll();
 }
 
-MemberCall HostHeartbeat::OwnCall(const char* method, const char* target) const {
+ServerCall HostHeartbeat::OwnCall(const char* method, std::string target) const {
   const std::shared_ptr<const Logins> logins = logins_.Get();
-  MemberCall call{
-      .method = method, .target = target, .headers = logins->own_header, .time_limit = kBeatLimit};
+  ServerCall call{
+      .method = method, .target = std::move(target), .headers = logins->own_header, .time_limit = kBeatLimit};
   if (call.headers.empty() && !logins->has_certificate && !logins->default_token.empty())
     call.headers = absl::StrCat("X-Consul-Token: ", logins->default_token, "\r\n");
   return call;
@@ -93,7 +95,8 @@ Async<bool> HostHeartbeat::Beat() {
   if (const std::string now = logins_.Get()->problem;
       now != std::exchange(file_problem_, now) && !now.empty())
     log_.Warn("a file of the Consul port cannot be used, so its last content stays", {{"error", now}});
-  MemberCall beat = OwnCall("PUT", consul_host::kRenewalPath);
+  ServerCall beat = OwnCall("PUT", consul_host::kRenewalPath);
+  beat.body = hooks_.summary();
   co_await members_.Send(beat);
   const HttpAnswer& answer = beat.answer;
   if (answer.passes()) {
@@ -109,10 +112,16 @@ Async<bool> HostHeartbeat::Beat() {
     header_ = binding_header_;
     has_had_answer_ = true;
     SetProblem(MessageText(ignored));
+    const std::string datacenter = TextInAnswer(answer, "/Datacenter");
+    lacks_fences_ = datacenter.empty();
+    if (!datacenter.empty()) datacenter_ = datacenter;
+    const nlohmann::json differs = FieldInAnswer(answer, "/Differs");
+    takes_lists_ = differs.is_boolean() && node_status_.ok();
+    if (takes_lists_) hooks_.on_compared(differs.get<bool>());
     co_return true;
   }
   // Without a heartbeat, this route still names the node.
-  MemberCall self = OwnCall("GET", "/v1/agent/self");
+  ServerCall self = OwnCall("GET", "/v1/agent/self");
   const bool is_refused = answer.status == 401 || answer.status == 403;
   if (is_refused || !has_had_answer_) co_await members_.Send(self);
   CheckNode(TextInAnswer(self.answer, "/Config/NodeName"), self.local_address);
@@ -163,7 +172,7 @@ void HostHeartbeat::CheckNode(const std::string& node, const address& local) {
 void HostHeartbeat::TellNode() {
   std::string node = node_.empty() && address_.has_value() ? address_->to_string() : node_;
   if (is_hidden_ || !node_status_.ok()) node.clear();
-  if (std::exchange(told_node_, node) != node) on_node_(node);
+  if (std::exchange(told_node_, node) != node) hooks_.on_node(node);
 }
 
 void HostHeartbeat::SetProblem(std::string problem) {

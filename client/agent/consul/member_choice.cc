@@ -21,20 +21,16 @@ constexpr std::chrono::milliseconds kProbePause(2000);
 constexpr absl::Duration kProbeLimit = absl::Seconds(3), kSearchLimit = absl::Milliseconds(2500);
 constexpr std::chrono::milliseconds kPauseInTrouble(300);
 
-constexpr size_t kMostIdleLinks = 32, kMostAnswerBytes = size_t{256} << 20;
 // A write must not meet a connection that a member or a firewall is closing, because it cannot be repeated.
 constexpr std::chrono::seconds kLongestIdleTime(10);
 
 }  // namespace
 
-struct MemberChoice::Link {
-  Link(MemberChoice& choice, absl::Duration limit)
-      : tls(choice.logins_.Get()->tls), connection(choice.io_.get_executor(), choice.names_, limit) {}
-
-  const std::shared_ptr<boost::asio::ssl::context> tls;
-  ClientConnection connection;
-  SteadyClock::time_point idle_since;
-};
+// Status 503 alone says nothing, because it also reports a critical service.
+bool BlamesItsMember(const HttpAnswer& answer) {
+  return (answer.status == 500 && answer.body.starts_with("No cluster leader")) ||
+         (answer.status == 503 && answer.body.starts_with(R"({"code":"UNAVAILABLE")"));
+}
 
 // Its probes may outlast it.
 struct MemberChoice::Search {
@@ -46,30 +42,29 @@ struct MemberChoice::Search {
 MemberChoice::MemberChoice(boost::asio::io_context& io, std::vector<server::CheckUrl> members,
                            const FreshLogins& logins, Logger& log, std::function<void()> changed)
     : io_(io),
-      members_(std::move(members)),
       logins_(logins),
       log_(log),
       changed_(std::move(changed)),
-      names_(io, members_.size() + 1, server::NameLookups::AskEachServerBriefly),
-      // All agents of a fleet have the same list, and must not all use its first member.
-      current_(std::random_device()() % members_.size()),
-      problems_(members_.size()),
+      names_(io, members.size() + 1, server::NameLookups::AskEachServerBriefly),
+      links_(io.get_executor(), names_, std::move(members), kLongestIdleTime),
+      problems_(all().size()),
       probe_due_(io.get_executor()),
-      decided_(io.get_executor()) {}
-
-MemberChoice::~MemberChoice() = default;
+      decided_(io.get_executor()) {
+  // All agents of a fleet have the same list, and must not all use its first member.
+  links_.Use(std::random_device()() % all().size());
+}
 
 Async<void> MemberChoice::Run() {
   for (std::chrono::milliseconds pause = kProbePause;;) {
-    const size_t before = current_;
-    const Seen seen = co_await Probe(current_, kProbeLimit);
+    const size_t before = position();
+    const Seen seen = co_await Probe(position(), kProbeLimit);
     const bool is_well = seen == Seen::kWithLeader && !wants_to_leave_;
     if (seen != Seen::kSilent) SetReachable(absl::OkStatus());
     if (seen == Seen::kSilent && reachable_.ok()) is_in_doubt_ = true;
     if (!is_well) co_await LookForAnother(seen, /*takes_any=*/seen == Seen::kSilent || is_member_stopping_);
     // During a long outage, a fleet of agents must not flood the members with handshakes.
     pause = is_well ? kProbePause : has_no_choice_ ? std::min(pause * 3 / 2, kProbePause) : kPauseInTrouble;
-    has_no_choice_ = !is_well && current_ == before;
+    has_no_choice_ = !is_well && position() == before;
     is_in_doubt_ = wants_to_leave_ = is_member_stopping_ = false;
     decided_.WakeAll();
     co_await probe_due_.WaitAtMost(pause);
@@ -77,10 +72,10 @@ Async<void> MemberChoice::Run() {
 }
 
 Async<MemberChoice::Seen> MemberChoice::Probe(size_t member, absl::Duration limit) {
-  MemberCall call{.method = "GET", .target = "/v1/status/leader", .time_limit = limit};
-  co_await SendTo(member, call);
+  ServerCall call{.method = "GET", .target = "/v1/status/leader", .time_limit = limit};
+  co_await links_.Send(member, call, logins_.Get()->tls);
   if (call.answer.status == 0) {
-    problems_[member] = absl::StrCat(members_[member].ToString(), ": ", call.problem);
+    problems_[member] = absl::StrCat(all()[member].ToString(), ": ", call.problem);
     co_return Seen::kSilent;
   }
   // A member that limits a rate is overloaded at worst, and its callers would take that load along.
@@ -102,11 +97,11 @@ Async<void> MemberChoice::LookForAnother(Seen of_current, bool takes_any) {
   const bool was_silent = of_current == Seen::kSilent;
   const auto search = std::make_shared<Search>(Search{Wakeup(io_.get_executor())});
   // Only one connection may have failed, so a silent member gets a second chance.
-  if (was_silent) idle_.clear();
-  const size_t first = std::random_device()() % members_.size();
-  for (size_t i = 0; i < members_.size(); ++i) {
-    const size_t member = (first + i) % members_.size();
-    if (member == current_ && !was_silent) continue;
+  if (was_silent) links_.CloseIdle();
+  const size_t first = std::random_device()() % all().size();
+  for (size_t i = 0; i < all().size(); ++i) {
+    const size_t member = (first + i) % all().size();
+    if (member == position() && !was_silent) continue;
     ++search->running;
     boost::asio::co_spawn(io_, ProbeFor(search, member), boost::asio::detached);
   }
@@ -118,19 +113,18 @@ Async<void> MemberChoice::LookForAnother(Seen of_current, bool takes_any) {
     SetReachable(absl::OkStatus());
   } else if (was_silent) {
     SetReachable(absl::UnavailableError("no member answers: " + absl::StrJoin(problems_, "; ")));
-    for (MemberCall* call : calls_) call->Cancel();
+    for (ServerCall* call : calls_) call->Cancel();
   }
 }
 
 void MemberChoice::MoveTo(size_t member, bool was_silent) {
-  if (member == current_) return;
+  if (member == position()) return;
   log_.Info(
       "Consul's requests go to another member",
-      {{"member", members_[member].ToString()},
-       {"reason", was_silent ? problems_[current_] : this->member() + " lacks a leader or current data"}});
-  current_ = member;
-  idle_.clear();
-  for (MemberCall* call : calls_) {
+      {{"member", all()[member].ToString()},
+       {"reason", was_silent ? problems_[position()] : this->member() + " lacks a leader or current data"}});
+  links_.Use(member);
+  for (ServerCall* call : calls_) {
     if (was_silent || !call->was_sent || call->method == "GET") call->Cancel();
   }
   changed_();
@@ -158,6 +152,12 @@ void MemberChoice::Suspect() {
   probe_due_.WakeAll();
 }
 
+void MemberChoice::NoteOutcome(const ServerCall& call, size_t position) {
+  if (call.answer.status == 0 && !call.is_cancelled) Suspect();
+  if (BlamesItsMember(call.answer) && position == this->position())
+    Leave(/*is_stopping=*/absl::StrContains(call.answer.body, "this member stops"));
+}
+
 void MemberChoice::Leave(bool is_stopping) {
   wants_to_leave_ = true;
   is_member_stopping_ = is_member_stopping_ || is_stopping;
@@ -169,65 +169,11 @@ Async<void> MemberChoice::AwaitSearch() {
   if (!has_no_choice_) co_await decided_.Wait();
 }
 
-Async<void> MemberChoice::Send(MemberCall& call) {
+Async<void> MemberChoice::Send(ServerCall& call) {
   calls_.insert(&call);
   const absl::Cleanup forget = [this, &call] { calls_.erase(&call); };
-  co_await SendTo(current_, call);
-}
-
-std::unique_ptr<MemberChoice::Link> MemberChoice::TakeIdleLink() {
-  const auto tls = logins_.Get()->tls;
-  const SteadyClock::time_point oldest = SteadyClock::now() - kLongestIdleTime;
-  std::erase_if(idle_, [&](const auto& link) { return link->idle_since < oldest || link->tls != tls; });
-  while (!idle_.empty()) {
-    std::unique_ptr<Link> link = std::move(idle_.back());
-    idle_.pop_back();
-    if (link->connection.IsOpenAndQuiet()) return link;
-  }
-  return nullptr;
-}
-
-Async<void> MemberChoice::SendTo(size_t member, MemberCall& call) {
-  const server::CheckUrl& url = members_[member];
-  std::unique_ptr<Link> link = member == current_ ? TakeIdleLink() : nullptr;
-  bool is_open = link != nullptr;
-  if (!is_open) link = std::make_unique<Link>(*this, call.time_limit);
-  call.connection = &link->connection;
-  call.answer = {};
-  call.was_sent = call.is_cancelled = false;
-  if (is_open) {
-    link->connection.StartClock(call.time_limit);
-  } else {
-    // From an address of the other family, the host would be another node.
-    const auto check_family = [source = source_](const ClientConnection::Endpoint& endpoint) {
-      if (!source.has_value() || source->is_v4() == endpoint.address().is_v4()) return absl::OkStatus();
-      return absl::FailedPreconditionError("its address is not of the same family as this host's, " +
-                                           source->to_string());
-    };
-    const ClientConnection::Route route{
-        .url = url, .tls = link->tls.get(), .check_address = check_family, .source = source_};
-    is_open = co_await link->connection.Open(route);
-  }
-  if (is_open && !call.is_cancelled) {
-    call.was_sent = true;
-    call.local_address = link->connection.local_address();
-    std::string text =
-        absl::StrCat(call.method, " ", call.target, " HTTP/1.1\r\nHost: ", url.HostHeader(), "\r\n",
-                     call.headers, "Content-Length: ", call.body.size(), "\r\n\r\n", call.body);
-    call.answer = co_await link->connection.Ask(std::move(text), kMostAnswerBytes);
-  }
-  call.connection = nullptr;
-  if (call.answer.status == 0) {
-    call.problem = call.is_cancelled ? "the member has stopped answering" : link->connection.Problem();
-    co_return;
-  }
-  const auto closes = call.answer.headers.find("connection");
-  if (member != current_ || idle_.size() >= kMostIdleLinks ||
-      (closes != call.answer.headers.end() && absl::EqualsIgnoreCase(closes->second, "close")))
-    co_return;
-  link->connection.StartClock(absl::FromChrono(2 * kLongestIdleTime));
-  link->idle_since = SteadyClock::now();
-  idle_.push_back(std::move(link));
+  co_await links_.Send(position(), call, logins_.Get()->tls);
+  if (call.answer.status == 0 && call.is_cancelled) call.problem = "the member has stopped answering";
 }
 
 }  // namespace cairn::agent

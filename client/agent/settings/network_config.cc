@@ -1,5 +1,9 @@
 #include "client/agent/settings/network_config.h"
 
+#include <xxhash.h>
+
+#include <cstdlib>
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -86,6 +90,21 @@ GossipConfig ReadGossip(YamlFile& file, const formats::Node& node) {
   return config;
 }
 
+// Agents of one machine share these folders, so the name tells their files and ports apart.
+std::string DefaultListFile(const std::string& agent_file, uint16_t port) {
+  std::string folder = "/var/lib/cairn-agent";
+  for (const auto& [variable, below] :
+       {std::pair("HOME", "/.local/state/cairn"), std::pair("XDG_STATE_HOME", "/cairn"),
+        std::pair("STATE_DIRECTORY", "")}) {
+    const char* value = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe): nothing sets variables
+    if (value != nullptr && value[0] == '/') folder = absl::StrCat(value, below);
+  }
+  std::error_code ignored;
+  const std::string path = std::filesystem::absolute(agent_file, ignored).lexically_normal();
+  return absl::StrCat(folder, "/consul-", port, "-", absl::Hex(XXH32(path.data(), path.size(), 0)),
+                      ".services");
+}
+
 }  // namespace
 
 void ReadSource(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config) {
@@ -146,6 +165,11 @@ void ReadConsul(YamlFile& file, const formats::Node& root, YamlSection& section,
   read.host_ttl = absl::Ceil(consul.Time("host-ttl", read.host_ttl, absl::Seconds(consul_host::kShortestTtlS),
                                          absl::Seconds(consul_host::kLongestTtlS)),
                              absl::Seconds(1));
+  read.needs_config_dir = consul.Has("config-dir");
+  read.config_dir = consul.Text("config-dir", "/etc/consul.d");
+  if (read.config_dir == "none") read.config_dir.clear();
+  read.list_file = config->snapshot_dir.empty() ? DefaultListFile(file.name(), read.listen.port)
+                                                : config->snapshot_dir + "/consul.services";
   consul.RefuseOthers();
 }
 

@@ -29,6 +29,7 @@ class YamlFile {
  public:
   explicit YamlFile(std::string name) : name_(std::move(name)) {}
 
+  const std::string& name() const { return name_; }
   // INVALID_ARGUMENT: the first thing that was wrong.
   const absl::Status& status() const { return status_; }
   void Fail(const formats::Node& at, const std::string& what) { Fail(at.position, what); }

@@ -14,6 +14,7 @@ v1::HttpCheck HttpCheckOf(const CheckConfig& check) {
   http.set_tls(check.tls);
   http.set_method(check.method);
   http.set_body(check.body);
+  http.set_disable_redirects(check.redirects == CheckConfig::Redirects::kNone);
   for (const auto& [name, value] : check.headers) {
     v1::HttpHeader* header = http.add_headers();
     header->set_name(name);

@@ -46,11 +46,14 @@ struct CheckConfig {
   bool tls_skip_verify = false;
   std::string tls_server_name;
   std::string ca_pem;  // empty: the system's authorities
+  enum class Redirects : uint8_t { kNone, kWithinHost, kToAnyHost };
+  Redirects redirects = Redirects::kWithinHost;
 
   absl::Duration interval = absl::Seconds(10);
   absl::Duration timeout = absl::Seconds(5);
   int passing_after = 1;  // results in a row
   int failing_after = 2;
+  int warning_after = 0;  // So many failures turn a passing check into a warning; 0: never.
 
   bool operator==(const CheckConfig&) const = default;
 };
@@ -149,6 +152,9 @@ struct ConsulConfig {
   std::string default_token_file;
   std::string address;  // of the node; empty: the one that reaches the members
   absl::Duration host_ttl = absl::Seconds(30);
+  std::string config_dir;         // with Consul's definitions; empty: none
+  bool needs_config_dir = false;  // Only the default may be missing.
+  std::string list_file;          // keeps the host's services
 
   bool operator==(const ConsulConfig&) const = default;
 };

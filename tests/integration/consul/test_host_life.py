@@ -45,7 +45,7 @@ def test_a_dead_host_loses_its_lock_and_service_and_a_short_fault_loses_nothing(
         mending.start()
         assert restarted.terminate() == 0
         # What is bound keeps its TTL, so a longer one must not slow the heartbeat.
-        (cluster.directory / "agent.yaml").write_text("consul: {host-ttl: 10m}\n")
+        (cluster.directory / "agent.yaml").write_text("consul: {config-dir: none, host-ttl: 10m}\n")
         restarted.start_and_wait()
         # The holder learns of the cut while it still has the lock.
         assert reading.communicate()[0].endswith("500")

@@ -1,0 +1,287 @@
+#include "client/agent/consul/host_services.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "boost/asio/post.hpp"
+#include "common/message_text.h"
+#include "common/names/consul_host.h"
+#include "nlohmann/json.hpp"
+
+namespace cairn::agent {
+namespace {
+
+constexpr char kRegisterService[] = "/v1/agent/service/register",
+               kRegisterCheck[] = "/v1/agent/check/register";
+constexpr std::chrono::seconds kLongestWaitForTurn(10);
+
+// The same request may succeed later.
+bool MayPassLater(const HttpAnswer& answer) { return answer.status >= 500 || answer.status == 429; }
+
+std::string CauseOf(const HttpAnswer& answer) {
+  constexpr size_t kShownBytes = 400;
+  return MessageText(std::string(absl::StripAsciiWhitespace(answer.body.substr(0, kShownBytes))));
+}
+
+std::string FromFileHeader() { return absl::StrCat(consul_host::kFromFileHeader, ": true\r\n"); }
+
+}  // namespace
+
+HostServices::HostServices(boost::asio::io_context& io, const ConsulConfig& config, FencedWrites& writes,
+                           HostHeartbeat& heartbeat, const FreshLogins& logins, Logger& log)
+    : config_(config),
+      writes_(writes),
+      heartbeat_(heartbeat),
+      logins_(logins),
+      log_(log),
+      file_(io, config.list_file, log),
+      list_(file_.Load()),
+      folder_disk_(io),
+      changes_(io.get_executor()),
+      repairs_(io.get_executor()),
+      due_(io.get_executor()),
+      checks_([this, &io] { boost::asio::post(io, [this] { MakeDue(); }); }) {
+  checks_.Follow(list_);
+}
+
+void HostServices::MakeDue() {
+  is_due_ = true;
+  due_.WakeAll();
+}
+
+void HostServices::ReloadSoon() {
+  files_are_due_ = true;
+  MakeDue();
+}
+
+std::string HostServices::Summary() const {
+  internal::HostList summary = SummaryOf(list_);
+  checks_.AddResults(summary);
+  return summary.SerializeAsString();
+}
+
+void HostServices::OnCompared(bool differs) {
+  if (!differs) {
+    of_services_.clear();
+    of_sync_.clear();
+  }
+  if (differs || files_are_due_ || !list_.removals().empty()) MakeDue();
+}
+
+std::string HostServices::problem() const {
+  for (const Problems* problems : {&of_services_, &of_files_}) {
+    if (!problems->empty()) return absl::StrCat(problems->begin()->first, ": ", problems->begin()->second);
+  }
+  return of_sync_.empty() ? file_.problem() : of_sync_;
+}
+
+Async<void> HostServices::Run() {
+  while (true) {
+    while (!std::exchange(is_due_, false)) co_await due_.Wait();
+    if (!heartbeat_.takes_lists()) continue;
+    const TurnQueue::Turn turn = co_await repairs_.Take();
+    if (files_are_due_) co_await LoadFiles();
+    co_await Repair();
+  }
+}
+
+ServerCall HostServices::CallWithLogin(std::string target, const std::string& login, std::string body) const {
+  return {.method = "PUT",
+          .target = std::move(target),
+          .headers = HeadersForProgram(login, *logins_.Get()),
+          .body = std::move(body)};
+}
+
+Async<HttpAnswer> HostServices::Send(ServerCall call, ChangeSource source, std::set<std::string>* stamps) {
+  absl::StrAppend(&call.headers, consul_host::kListHeader, ": ", list_.secret(), "\r\n");
+  HttpAnswer answer = co_await writes_.Send(std::move(call));
+  const auto type = answer.headers.find("content-type");
+  internal::HostChange change;
+  if (type == answer.headers.end() || type->second != consul_host::kMessageType ||
+      !change.ParseFromString(answer.body))
+    co_return answer;
+  ApplyChange(change, source, list_);
+  if (stamps != nullptr) {
+    stamps->insert(change.defined().stamp());
+    for (const internal::HostCheck& check : change.defined().checks()) stamps->insert(check.stamp());
+  }
+  answer.body = change.answer();
+  type->second = "text/plain; charset=utf-8";
+  if (answer.body.empty()) answer.headers.erase(type);
+  co_return answer;
+}
+
+Async<absl::Status> HostServices::Save() {
+  checks_.Follow(list_);
+  co_return co_await file_.Save(list_);
+}
+
+Async<HttpAnswer> HostServices::Change(ProgramCall request) {
+  const SteadyClock::time_point began = SteadyClock::now();
+  const TurnQueue::Turn turn = co_await changes_.Take();
+  const std::string target = request.call.target;
+  const ChangeSource source{.login = request.login};
+  HttpAnswer answer = OwnConsulAnswer(500, "earlier registrations still wait for the cluster: try again");
+  if (SteadyClock::now() - began < kLongestWaitForTurn)
+    answer = co_await Send(std::move(request.call), source);
+  // A program that ends does not try again, and the host's heartbeat would keep its service forever.
+  if (request.kind == ProgramCall::Kind::kDeregistration && MayPassLater(answer)) {
+    constexpr int kMostRemovals = 10'000;
+    internal::HostRemoval removal;
+    removal.set_id(DeregisteredId(request));
+    removal.set_target(target);
+    removal.set_login(request.login);
+    const auto is_same = [&removal](const internal::HostRemoval& other) {
+      return other.id() == removal.id() && other.login() == removal.login();
+    };
+    if (!removal.id().empty() && list_.removals_size() < kMostRemovals &&
+        std::ranges::none_of(list_.removals(), is_same))
+      *list_.add_removals() = removal;
+  }
+  const absl::Status saved = co_await Save();
+  if (saved.ok() || !answer.passes()) co_return answer;
+  co_return OwnConsulAnswer(
+      500, absl::StrCat("the request has taken effect, but a restart of the agent may undo it: ",
+                        saved.message()));
+}
+
+// Returns false if one is left.
+Async<bool> HostServices::SendRemovals() {
+  while (!list_.removals().empty()) {
+    const internal::HostRemoval removal = list_.removals(0);
+    ServerCall call = CallWithLogin(removal.target(), removal.login());
+    const HttpAnswer answer = co_await Send(std::move(call), {});
+    if (MayPassLater(answer)) co_return false;
+    list_.mutable_removals()->erase(list_.removals().begin());
+  }
+  co_return true;
+}
+
+Async<internal::HostAdvice> HostServices::Sync() {
+  const TurnQueue::Turn turn = co_await changes_.Take();
+  internal::HostAdvice advice;
+  // The member would remove their services without a look at their logins.
+  const bool are_sent = co_await SendRemovals();
+  if (!are_sent) co_return advice;
+  ServerCall call = heartbeat_.OwnCall("PUT", consul_host::kSyncPath);
+  call.time_limit = absl::Seconds(60);
+  call.body = Summary();
+  const HttpAnswer answer = co_await writes_.Send(std::move(call));
+  const bool is_done = answer.status == 200 && advice.ParseFromString(answer.body);
+  const std::string problem =
+      is_done ? "" : "the cluster's copy of the host's list is not current: " + CauseOf(answer);
+  if (std::exchange(of_sync_, problem).empty() && !is_done)
+    log_.Warn("the cluster has not taken the states and services of this host", {{"error", CauseOf(answer)}});
+  for (const internal::HostService& released : advice.released())
+    log_.Info("a service is no longer this agent's, because it was removed or replaced",
+              {{"id", released.id()}});
+  if (is_done) ApplyAdvice(advice, list_);
+  (co_await Save()).IgnoreError();
+  co_return advice;
+}
+
+Async<void> HostServices::Restore(const internal::HostService& named) {
+  const TurnQueue::Turn turn = co_await changes_.Take();
+  const internal::HostService* listed = FindListed(list_, named);
+  if (listed == nullptr || std::ranges::count(list_.removals(), named.id(), &internal::HostRemoval::id) > 0)
+    co_return;
+  std::vector<ServerCall> calls;
+  if (!listed->definition().empty())
+    calls.push_back(CallWithLogin(kRegisterService, listed->login(), RegistrationOf(*listed)));
+  for (const internal::HostCheck& check : listed->checks()) {
+    if (listed->definition().empty() && !check.definition().empty())
+      calls.push_back(CallWithLogin(kRegisterCheck, check.login(), check.definition()));
+  }
+  const std::string name = named.id().empty() ? "the node's checks" : "service " + named.id();
+  const ChangeSource source{.is_repair = true};
+  for (ServerCall& call : calls) {
+    call.headers += FromFileHeader();
+    const HttpAnswer answer = co_await Send(std::move(call), source);
+    if (answer.status == 404) {  // The checks of an adopted service end with it.
+      ForgetListed(named, list_);
+    } else if (answer.passes()) {
+      log_.Info("registered again, because the cluster lacked it", {{"what", name}});
+    } else if (std::exchange(of_services_[name], CauseOf(answer)) != CauseOf(answer)) {
+      log_.Warn("cannot be registered again: let its program register it",
+                {{"what", name}, {"error", CauseOf(answer)}});
+    }
+  }
+}
+
+Async<void> HostServices::Repair() {
+  const internal::HostAdvice advice = co_await Sync();
+  for (const internal::HostService& missing : advice.missing()) co_await Restore(missing);
+  // The checks of what has returned lack their states.
+  if (!advice.missing().empty()) co_await Sync();
+}
+
+Async<HttpAnswer> HostServices::SendDefinition(const FileDefinition& definition,
+                                               std::set<std::string>* stamps) {
+  const TurnQueue::Turn turn = co_await changes_.Take();
+  const auto has_script = [&definition](const internal::HostCheck& check) {
+    const std::vector<std::string> words(check.command().begin(), check.command().end());
+    return absl::StrContains(definition.json, nlohmann::json(words).dump());
+  };
+  const ChangeSource source{.login = definition.token.empty() ? "" : LoginByToken(definition.token),
+                            .file = definition.file,
+                            .has_script = has_script};
+  ServerCall call =
+      CallWithLogin(definition.is_service ? kRegisterService : kRegisterCheck, source.login, definition.json);
+  call.headers += FromFileHeader();
+  co_return co_await Send(std::move(call), source, stamps);
+}
+
+Async<HostServices::Problems> HostServices::LoadFiles() {
+  files_are_due_ = false;
+  const auto found = std::make_shared<FolderDefinitions>();
+  std::function<absl::Status()> read = [found, folder = config_.config_dir,
+                                        is_needed = config_.needs_config_dir] {
+    absl::StatusOr<FolderDefinitions> result =
+        folder.empty() ? FolderDefinitions() : ReadDefinitionFiles(folder);
+    if (result.ok()) *found = *std::move(result);
+    return absl::IsNotFound(result.status()) && !is_needed ? absl::OkStatus() : result.status();
+  };
+  const absl::Status status = co_await folder_disk_.Run(std::move(read));
+  Problems problems =
+      status.ok() ? found->problems : Problems{{config_.config_dir, std::string(status.message())}};
+  if (absl::IsDeadlineExceeded(status)) files_are_due_ = true;
+  std::set<std::string> stamps;
+  for (size_t i = 0; status.ok() && i < found->definitions.size(); ++i) {
+    const FileDefinition& definition = found->definitions[i];
+    HttpAnswer answer =
+        OwnConsulAnswer(500, "the files wait for a working heartbeat, and for feature level 15");
+    if (heartbeat_.takes_lists()) answer = co_await SendDefinition(definition, &stamps);
+    if (!answer.passes()) problems.try_emplace(definition.file, CauseOf(answer));
+    if (MayPassLater(answer)) files_are_due_ = true;
+  }
+  const TurnQueue::Turn turn = co_await changes_.Take();
+  const auto is_gone = [&](const std::string& file, const std::string& stamp) {
+    return status.ok() && !problems.contains(file) && !stamps.contains(stamp);
+  };
+  ForgetDefinitions(is_gone, list_);
+  (co_await Save()).IgnoreError();
+  for (const auto& [file, problem] : problems) {
+    if (!of_files_.contains(file) || of_files_[file] != problem)
+      log_.Error("a file of Consul's definitions is not applied", {{"file", file}, {"error", problem}});
+  }
+  of_files_ = problems;
+  co_return problems;
+}
+
+Async<HttpAnswer> HostServices::Reload() {
+  (co_await heartbeat_.AwaitNode()).IgnoreError();
+  const TurnQueue::Turn turn = co_await repairs_.Take();
+  const Problems problems = co_await LoadFiles();
+  if (heartbeat_.takes_lists()) co_await Repair();
+  if (problems.empty()) co_return HttpAnswer{.status = 200, .reason = "", .location = "", .body = ""};
+  co_return OwnConsulAnswer(500, absl::StrCat("all other files are applied, but not these:\n",
+                                              absl::StrJoin(problems, "\n", absl::PairFormatter(": "))));
+}
+
+}  // namespace cairn::agent
