@@ -60,19 +60,21 @@ class ConsulAgent(Agent):
 
 @contextlib.contextmanager
 def health_page():
-    """Listens only on 127.0.0.1. Its `status` can be changed, and `check` is a check of it for Consul's API."""
+    """Listens only on 127.0.0.1. Its `status` and `location` can be changed, and `check` is a check of it for Consul's API."""
 
     class Page(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             self.server.headers = self.headers
             self.send_response(self.server.status)
+            self.send_header("Location", self.server.location)
             self.end_headers()
 
         def log_message(self, *_):
             pass
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Page) as page:
-        page.status, page.check = 200, {"HTTP": f"http://localhost:{page.server_port}/", "Interval": "1s"}
+        page.status, page.location = 200, "/"
+        page.check = {"HTTP": f"http://localhost:{page.server_port}/", "Interval": "1s"}
         threading.Thread(target=page.serve_forever, args=(0.05,), daemon=True).start()
         yield page
         page.shutdown()

@@ -187,8 +187,12 @@ void RememberDecisions(std::string_view instance_key, const InstanceRecord& reco
 void RecallDecisions(std::string_view instance_key, InstanceRecord* record, TableTxn* txn) {
   const std::optional<TableValue> value = txn->Get(Space::kSystem, RemovedKeyOf(instance_key));
   if (!value.has_value()) return;
-  const RemovedInstanceRecord removed = ParseRemoved(*value);
-  if (removed.address() != AddressInSpec(*record)) return;
+  RemovedInstanceRecord removed = ParseRemoved(*value);
+  if (removed.address() != AddressInSpec(*record)) {
+    if (!removed.stays_removed()) return;
+    removed.clear_stays_removed();  // Its agent lists it again, whatever its address.
+    return txn->Put(Space::kSystem, RemovedKeyOf(instance_key), removed.SerializeAsString(), value->lease);
+  }
   record->set_set_state(removed.set_state());
   *record->mutable_overrides() = removed.overrides();
   ForgetDecisions(instance_key, txn);

@@ -8,6 +8,7 @@ cairn_test(agent_test
     file_swap_test.cc
     gossip_fallback_test.cc
     gossip_pool_test.cc
+    last_answers_test.cc
     local_http_test.cc
     probe_test.cc
     template_text_test.cc

@@ -17,6 +17,17 @@ TEST(CheckStateTest, StartsUntilEnoughResultsAgree) {
   EXPECT_EQ(state.state(), v1::INSTANCE_STATE_PASSING);
 }
 
+TEST(CheckStateTest, OnlyAPassingCheckWarnsBeforeItFails) {
+  CheckState state(1, 3, 2);
+  for (const auto before : {v1::INSTANCE_STATE_STARTING, v1::INSTANCE_STATE_WARNING}) {
+    EXPECT_FALSE(state.Record(Outcome::kFailing));
+    state.Record(Outcome::kFailing);
+    EXPECT_EQ(state.state(), before);
+    EXPECT_TRUE(state.Record(Outcome::kFailing));
+    EXPECT_TRUE(state.Record(Outcome::kPassing));
+  }
+}
+
 TEST(CheckStateTest, TurnsCriticalOnlyAfterFailuresInARow) {
   CheckState state(1, 3);
   EXPECT_TRUE(state.Record(Outcome::kPassing));

@@ -58,6 +58,24 @@ TEST_P(ConsulStoreTest, EtcdsPutChangesTheValueAndTheIndexAndNothingElse) {
   EXPECT_EQ(after.lock_index(), 1u);
 }
 
+TEST_P(ConsulStoreTest, AFenceEndsWithTheNextOneOrItsLease) {
+  ConsulCommand raise;
+  raise.mutable_raise_fence()->set_agent("10.0.0.1:8500");
+  const auto put_with = [this](const std::string& fence) {
+    Command put = PutCommand("k", fence);
+    put.set_fence(fence);
+    return h_.Propose({put}).results.at(0).result.error;
+  };
+  const std::string first = Do(raise).fence(), second = Do(raise).fence();
+  EXPECT_EQ(put_with(second), ClientError::kOk);
+  EXPECT_EQ(put_with(first), ClientError::kLateWrite);
+  EXPECT_EQ(Key("k").value(), second);
+  ASSERT_EQ(h_.store().AllLeases().size(), 1u);
+  h_.Propose({ExpireCommand(LeaseOf(FenceKeyOf(second)))});
+  EXPECT_EQ(put_with(second), ClientError::kLateWrite);
+  EXPECT_EQ(h_.store().system_key_count(), 0u);
+}
+
 TEST_P(ConsulStoreTest, ASessionWithALeaseOfOneTtlGetsTheSecondAsGrace) {
   for (const uint32_t lease_s : {15u, 30u}) {
     const std::string id = std::to_string(lease_s);

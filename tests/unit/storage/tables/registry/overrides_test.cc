@@ -48,6 +48,43 @@ class OverridesTest : public testing::Test {
   FakeTables tables_;
 };
 
+TEST_F(OverridesTest, OnlyARemovalOnPurposeKeepsAnAgentsServiceRemoved) {
+  const auto register_by_agent = [this](const std::string& address) {
+    RegistryCommand command = RegisterCommand("1", 30, address);
+    command.mutable_register_()->set_is_of_agent(true);
+    internal::CheckRecord& check = *command.mutable_register_()->add_checks();
+    check.set_id("page");
+    check.set_ttl_s(3600);
+    check.set_state(kCritical);
+    check.set_remove_after_s(60);
+    ASSERT_EQ(Do(command), ClientError::kOk);
+  };
+  const auto expire = [this](const std::string& key) {
+    tables_.Begin();
+    ExpireInstances({&key, 1}, &tables_);
+  };
+  const auto stays_removed = [this] {
+    EXPECT_EQ(Shown().id(), "");
+    const std::optional<TableValue> value = tables_.Get(Space::kSystem, RemovedKeyOf(KeyOfInstance("1")));
+    internal::RemovedInstanceRecord removed;
+    return value.has_value() && removed.ParseFromString(*value->bytes) && removed.stays_removed();
+  };
+  Do(DeregisterCommand("1"));
+  EXPECT_FALSE(stays_removed()) << "it had no agent";
+  register_by_agent("10.0.0.1");
+  Do(DeregisterCommand("1"));
+  EXPECT_TRUE(stays_removed());
+  register_by_agent("10.0.0.1");
+  Do(DeregisterCommand("1"), ORIGIN_CONSUL);
+  EXPECT_FALSE(stays_removed());
+  register_by_agent("10.0.0.1");
+  expire(CriticalKeyOf(KeyOfInstance("1"), "page"));
+  EXPECT_TRUE(stays_removed());
+  register_by_agent("10.0.0.2");
+  for (int i = 0; i < 2; ++i) expire(KeyOfInstance("1"));
+  EXPECT_FALSE(stays_removed()) << "its host was silent";
+}
+
 TEST_F(OverridesTest, AnOldDrainOutlastsOnlyEurekasRegistration) {
   Do(DrainCommand("1", "moves"));
   Repeat(ORIGIN_EUREKA);
