@@ -140,7 +140,7 @@ absl::Status Agent::Apply(const AgentConfig& config) {
   files_.UpdateHealth(services_);
   files_.UpdateInstances(watched_);
   if (dns_ != nullptr) dns_->NoteChange();
-  if (consul_ != nullptr) consul_->Reload();
+  if (consul_ != nullptr && std::exchange(has_started_, true)) consul_->Reload();
   return absl::OkStatus();
 }
 

@@ -85,6 +85,7 @@ class Agent {
   std::unique_ptr<LocalDns> dns_;
   std::unique_ptr<LocalMdns> mdns_;
   boost::asio::steady_timer tick_timer_;
+  bool has_started_ = false;
   bool is_stopping_ = false;
   bool update_is_posted_ = false;
 };

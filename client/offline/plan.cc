@@ -130,7 +130,8 @@ void PrintRestored(Session& session, const PlanArguments& arguments, const std::
   session.out() << "made " << arguments.data_dir << " for member " << arguments.name << " (" << member
                 << ") of the new cluster " << cluster << ": " << restored.keys << " keys at revision "
                 << restored.revision.value() << "\n"
-                << "Consul's clients must register again if they registered after this data: most do that "
+                << "Consul's clients must register again if they registered after this data without an "
+                   "agent: most do that "
                    "only when they start.\n\n";
   if (arguments.ToPlan()->members.size() > 1) {
     session.out() << "Make the directories of the other members in the same way, from " << source

@@ -28,10 +28,16 @@ inline constexpr char kListHeader[] = "x-cairn-list";
 inline constexpr char kMessageType[] = "application/x-protobuf";
 // The request comes from a file of the agent, so its checks may be scripts.
 inline constexpr char kFromFileHeader[] = "x-cairn-from-file";
+// The agent sends an entry of its list again. That may have scripts too, and the first Status of its checks
+// is old.
+inline constexpr char kRestoreHeader[] = "x-cairn-restore";
 
 // With ?slot=NUMBER, it returns a new fence as text. A write whose header has an older one gets kLateStatus,
 // and has no effect. The slot keeps several agents of one node apart.
 inline constexpr char kFencePath[] = "/v1/agent/host/fence";
+// The same for callers without a login, who may write keys or services.
+inline constexpr char kKeysFencePath[] = "/v1/agent/host/fence/keys";
+inline constexpr char kServicesFencePath[] = "/v1/agent/host/fence/services";
 inline constexpr char kFenceHeader[] = "x-cairn-fence";
 inline constexpr unsigned kLateStatus = 412;
 

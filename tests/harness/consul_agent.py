@@ -58,6 +58,10 @@ class ConsulAgent(Agent):
         self.close()
 
 
+def eventually(find, expected):
+    wait_until(lambda: find() == expected, WAIT_SECONDS, str(expected), every=0.1)
+
+
 @contextlib.contextmanager
 def health_page():
     """Listens only on 127.0.0.1. Its `status` and `location` can be changed, and `check` is a check of it for Consul's API."""

@@ -24,6 +24,13 @@ NOT_STORED = {
     "cairn.internal.EtcdLeaseRow",  # Only the files of etcd's snapshots hold these rows.
     "cairn.internal.EtcdRoleRow",
     "cairn.internal.EtcdUserRow",
+    "cairn.internal.HostAdvice",  # Only agents store their lists.
+    "cairn.internal.HostChange",
+    "cairn.internal.HostCheck",
+    "cairn.internal.HostDefinition",
+    "cairn.internal.HostList",
+    "cairn.internal.HostRemoval",
+    "cairn.internal.HostService",
     "cairn.internal.LogSegment",  # Members never read the files of a backup folder.
     "cairn.internal.LogSegment.Entry",
     "cairn.internal.LogSegment.IncarnationsEntry",

@@ -59,7 +59,8 @@ Async<HttpAnswer> Forwarding::Answer(ProgramRequest request, Program& program) {
   if (kind == kRead || kind == kLookup) co_return co_await Read(std::move(*call), program);
   if (kind == kReload) co_return co_await services_.Reload();
   if (kind == kChange || kind == kDeregistration) co_return co_await services_.Change(std::move(*call));
-  co_return co_await writes_.Send(std::move(call->call), /*needs_fence=*/kind == kWrite);
+  if (kind == kReport) co_return co_await services_.Report(std::move(*call), program);
+  co_return co_await writes_.Send(std::move(call->call), &program, /*needs_fence=*/kind == kWrite);
 }
 
 Async<HttpAnswer> Forwarding::Read(ProgramCall request, Program& program) {

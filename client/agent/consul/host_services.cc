@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -29,7 +30,7 @@ std::string CauseOf(const HttpAnswer& answer) {
   return MessageText(std::string(absl::StripAsciiWhitespace(answer.body.substr(0, kShownBytes))));
 }
 
-std::string FromFileHeader() { return absl::StrCat(consul_host::kFromFileHeader, ": true\r\n"); }
+std::string HeaderLineOf(const char* name) { return absl::StrCat(name, ": true\r\n"); }
 
 }  // namespace
 
@@ -45,9 +46,16 @@ HostServices::HostServices(boost::asio::io_context& io, const ConsulConfig& conf
       folder_disk_(io),
       changes_(io.get_executor()),
       repairs_(io.get_executor()),
+      saves_(io.get_executor()),
       due_(io.get_executor()),
       checks_([this, &io] { boost::asio::post(io, [this] { MakeDue(); }); }) {
   checks_.Follow(list_);
+  reports_.Follow(list_, /*is_from_disk=*/true, SteadyClock::now());
+}
+
+void HostServices::FollowChecks() {
+  checks_.Follow(list_);
+  reports_.Follow(list_, /*is_from_disk=*/false, SteadyClock::now());
 }
 
 void HostServices::MakeDue() {
@@ -56,18 +64,21 @@ void HostServices::MakeDue() {
 }
 
 void HostServices::ReloadSoon() {
-  files_are_due_ = true;
+  files_are_due_ = was_reloaded_ = true;
   MakeDue();
 }
 
 std::string HostServices::Summary() const {
   internal::HostList summary = SummaryOf(list_);
+  summary.set_arrives(arrives_);
   checks_.AddResults(summary);
+  reports_.AddStates(summary, SteadyClock::now());
   return summary.SerializeAsString();
 }
 
 void HostServices::OnCompared(bool differs) {
   if (!differs) {
+    arrives_ = false;
     of_services_.clear();
     of_sync_.clear();
   }
@@ -98,7 +109,8 @@ ServerCall HostServices::CallWithLogin(std::string target, const std::string& lo
           .body = std::move(body)};
 }
 
-Async<HttpAnswer> HostServices::Send(ServerCall call, ChangeSource source, std::set<std::string>* stamps) {
+Async<HttpAnswer> HostServices::Send(ServerCall call, ChangeSource source,
+                                     internal::HostDefinition* applied) {
   absl::StrAppend(&call.headers, consul_host::kListHeader, ": ", list_.secret(), "\r\n");
   HttpAnswer answer = co_await writes_.Send(std::move(call));
   const auto type = answer.headers.find("content-type");
@@ -107,9 +119,10 @@ Async<HttpAnswer> HostServices::Send(ServerCall call, ChangeSource source, std::
       !change.ParseFromString(answer.body))
     co_return answer;
   ApplyChange(change, source, list_);
-  if (stamps != nullptr) {
-    stamps->insert(change.defined().stamp());
-    for (const internal::HostCheck& check : change.defined().checks()) stamps->insert(check.stamp());
+  FollowChecks();
+  if (applied != nullptr) {
+    if (!change.defined().stamp().empty()) applied->add_stamps(change.defined().stamp());
+    for (const internal::HostCheck& check : change.defined().checks()) applied->add_stamps(check.stamp());
   }
   answer.body = change.answer();
   type->second = "text/plain; charset=utf-8";
@@ -118,13 +131,13 @@ Async<HttpAnswer> HostServices::Send(ServerCall call, ChangeSource source, std::
 }
 
 Async<absl::Status> HostServices::Save() {
-  checks_.Follow(list_);
+  const TurnQueue::Turn turn = co_await saves_.Take();
   co_return co_await file_.Save(list_);
 }
 
 Async<HttpAnswer> HostServices::Change(ProgramCall request) {
   const SteadyClock::time_point began = SteadyClock::now();
-  const TurnQueue::Turn turn = co_await changes_.Take();
+  TurnQueue::Turn turn = co_await changes_.Take();
   const std::string target = request.call.target;
   const ChangeSource source{.login = request.login};
   HttpAnswer answer = OwnConsulAnswer(500, "earlier registrations still wait for the cluster: try again");
@@ -144,11 +157,19 @@ Async<HttpAnswer> HostServices::Change(ProgramCall request) {
         std::ranges::none_of(list_.removals(), is_same))
       *list_.add_removals() = removal;
   }
+  turn.reset();
   const absl::Status saved = co_await Save();
   if (saved.ok() || !answer.passes()) co_return answer;
   co_return OwnConsulAnswer(
       500, absl::StrCat("the request has taken effect, but a restart of the agent may undo it: ",
                         saved.message()));
+}
+
+Async<HttpAnswer> HostServices::Report(ProgramCall request, const Program& program) {
+  HttpAnswer answer = co_await writes_.Send(request.call, &program);
+  if (answer.passes() || MayPassLater(answer))
+    reports_.Note(request.path, request.call.body, request.login, answer.passes(), SteadyClock::now());
+  co_return answer;
 }
 
 // Returns false if one is left.
@@ -181,7 +202,11 @@ Async<internal::HostAdvice> HostServices::Sync() {
   for (const internal::HostService& released : advice.released())
     log_.Info("a service is no longer this agent's, because it was removed or replaced",
               {{"id", released.id()}});
-  if (is_done) ApplyAdvice(advice, list_);
+  if (is_done) {
+    ApplyAdvice(advice, list_);
+    arrives_ = false;
+  }
+  FollowChecks();
   (co_await Save()).IgnoreError();
   co_return advice;
 }
@@ -201,7 +226,7 @@ Async<void> HostServices::Restore(const internal::HostService& named) {
   const std::string name = named.id().empty() ? "the node's checks" : "service " + named.id();
   const ChangeSource source{.is_repair = true};
   for (ServerCall& call : calls) {
-    call.headers += FromFileHeader();
+    call.headers += HeaderLineOf(consul_host::kRestoreHeader);
     const HttpAnswer answer = co_await Send(std::move(call), source);
     if (answer.status == 404) {  // The checks of an adopted service end with it.
       ForgetListed(named, list_);
@@ -222,7 +247,7 @@ Async<void> HostServices::Repair() {
 }
 
 Async<HttpAnswer> HostServices::SendDefinition(const FileDefinition& definition,
-                                               std::set<std::string>* stamps) {
+                                               internal::HostDefinition* applied) {
   const TurnQueue::Turn turn = co_await changes_.Take();
   const auto has_script = [&definition](const internal::HostCheck& check) {
     const std::vector<std::string> words(check.command().begin(), check.command().end());
@@ -233,12 +258,11 @@ Async<HttpAnswer> HostServices::SendDefinition(const FileDefinition& definition,
                             .has_script = has_script};
   ServerCall call =
       CallWithLogin(definition.is_service ? kRegisterService : kRegisterCheck, source.login, definition.json);
-  call.headers += FromFileHeader();
-  co_return co_await Send(std::move(call), source, stamps);
+  call.headers += HeaderLineOf(consul_host::kFromFileHeader);
+  co_return co_await Send(std::move(call), source, applied);
 }
 
-Async<HostServices::Problems> HostServices::LoadFiles() {
-  files_are_due_ = false;
+Async<absl::StatusOr<FolderDefinitions>> HostServices::ReadFolder() {
   const auto found = std::make_shared<FolderDefinitions>();
   std::function<absl::Status()> read = [found, folder = config_.config_dir,
                                         is_needed = config_.needs_config_dir] {
@@ -248,23 +272,55 @@ Async<HostServices::Problems> HostServices::LoadFiles() {
     return absl::IsNotFound(result.status()) && !is_needed ? absl::OkStatus() : result.status();
   };
   const absl::Status status = co_await folder_disk_.Run(std::move(read));
+  if (!status.ok()) co_return status;
+  co_return std::move(*found);
+}
+
+// Another registration could end an operator's drain, or undo a removal.
+const internal::HostDefinition* HostServices::FindApplied(const internal::HostDefinition& wanted) const {
+  const auto found =
+      std::ranges::find_if(list_.definitions(), [&wanted](const internal::HostDefinition& one) {
+        return one.file() == wanted.file() && one.text() == wanted.text();
+      });
+  return found == list_.definitions().end() || (was_reloaded_ && !HasAllStamps(list_, *found)) ? nullptr
+                                                                                               : &*found;
+}
+
+Async<HostServices::Problems> HostServices::LoadFiles() {
+  files_are_due_ = false;
+  const absl::StatusOr<FolderDefinitions> folder = co_await ReadFolder();
   Problems problems =
-      status.ok() ? found->problems : Problems{{config_.config_dir, std::string(status.message())}};
-  if (absl::IsDeadlineExceeded(status)) files_are_due_ = true;
-  std::set<std::string> stamps;
-  for (size_t i = 0; status.ok() && i < found->definitions.size(); ++i) {
-    const FileDefinition& definition = found->definitions[i];
+      folder.ok() ? folder->problems : Problems{{config_.config_dir, std::string(folder.status().message())}};
+  if (absl::IsDeadlineExceeded(folder.status())) files_are_due_ = true;
+  std::vector<internal::HostDefinition> applied;
+  for (const internal::HostDefinition& former : list_.definitions()) {
+    if (!folder.ok() || problems.contains(former.file())) applied.push_back(former);
+  }
+  for (size_t i = 0; folder.ok() && i < folder->definitions.size(); ++i) {
+    const FileDefinition& definition = folder->definitions[i];
+    internal::HostDefinition wanted;
+    wanted.set_file(definition.file);
+    wanted.set_text(definition.json + definition.token);
+    if (const internal::HostDefinition* same = FindApplied(wanted)) {
+      applied.push_back(*same);
+      continue;
+    }
     HttpAnswer answer =
         OwnConsulAnswer(500, "the files wait for a working heartbeat, and for feature level 15");
-    if (heartbeat_.takes_lists()) answer = co_await SendDefinition(definition, &stamps);
+    if (heartbeat_.takes_lists()) answer = co_await SendDefinition(definition, &wanted);
+    if (answer.passes()) applied.push_back(wanted);
     if (!answer.passes()) problems.try_emplace(definition.file, CauseOf(answer));
     if (MayPassLater(answer)) files_are_due_ = true;
   }
   const TurnQueue::Turn turn = co_await changes_.Take();
+  std::set<std::string> stamps;
+  for (const internal::HostDefinition& one : applied) stamps.insert(one.stamps().begin(), one.stamps().end());
   const auto is_gone = [&](const std::string& file, const std::string& stamp) {
-    return status.ok() && !problems.contains(file) && !stamps.contains(stamp);
+    return folder.ok() && !problems.contains(file) && !stamps.contains(stamp);
   };
   ForgetDefinitions(is_gone, list_);
+  list_.mutable_definitions()->Assign(applied.begin(), applied.end());
+  FollowChecks();
   (co_await Save()).IgnoreError();
   for (const auto& [file, problem] : problems) {
     if (!of_files_.contains(file) || of_files_[file] != problem)
@@ -277,6 +333,7 @@ Async<HostServices::Problems> HostServices::LoadFiles() {
 Async<HttpAnswer> HostServices::Reload() {
   (co_await heartbeat_.AwaitNode()).IgnoreError();
   const TurnQueue::Turn turn = co_await repairs_.Take();
+  was_reloaded_ = true;
   const Problems problems = co_await LoadFiles();
   if (heartbeat_.takes_lists()) co_await Repair();
   if (problems.empty()) co_return HttpAnswer{.status = 200, .reason = "", .location = "", .body = ""};

@@ -7,7 +7,6 @@
 #define CAIRN_CLIENT_AGENT_CONSUL_HOST_SERVICES_H_
 
 #include <map>
-#include <set>
 #include <string>
 
 #include "client/agent/consul/fenced_writes.h"
@@ -16,6 +15,7 @@
 #include "client/agent/host/host_checks.h"
 #include "client/agent/host/list_file.h"
 #include "client/agent/host/list_rules.h"
+#include "client/agent/host/ttl_reports.h"
 
 namespace cairn::agent {
 
@@ -29,7 +29,9 @@ class HostServices {
   Async<void> Run();
   // Forwards a program's kChange or kDeregistration.
   Async<HttpAnswer> Change(ProgramCall request);
-  // Reads the folder of definitions again.
+  // Forwards a kReport.
+  Async<HttpAnswer> Report(ProgramCall request, const Program& program);
+  // Reads the folder of definitions again. Unlike a start, it also registers what was removed since.
   Async<HttpAnswer> Reload();
   // The same in the background.
   void ReloadSoon();
@@ -45,9 +47,11 @@ class HostServices {
  private:
   using Problems = std::map<std::string, std::string>;  // by file or service
 
-  // These calls need the turn. Send() changes the list by the answer, and adds the stamps that it defines.
-  Async<HttpAnswer> Send(ServerCall call, ChangeSource source, std::set<std::string>* stamps = nullptr);
+  // Changes that end during a write share the next one.
   Async<absl::Status> Save();
+
+  // These calls need the turn. Send() changes the list by the answer, and adds the stamps that it defines.
+  Async<HttpAnswer> Send(ServerCall call, ChangeSource source, internal::HostDefinition* applied = nullptr);
   Async<bool> SendRemovals();
 
   // These calls take it for each step, so that programs need not wait long.
@@ -55,9 +59,13 @@ class HostServices {
   Async<internal::HostAdvice> Sync();
   Async<void> Restore(const internal::HostService& named);
   Async<Problems> LoadFiles();
-  Async<HttpAnswer> SendDefinition(const FileDefinition& definition, std::set<std::string>* stamps);
+  Async<absl::StatusOr<FolderDefinitions>> ReadFolder();
+  // Returns null if the definition must be sent.
+  const internal::HostDefinition* FindApplied(const internal::HostDefinition& wanted) const;
+  Async<HttpAnswer> SendDefinition(const FileDefinition& definition, internal::HostDefinition* applied);
 
   ServerCall CallWithLogin(std::string target, const std::string& login, std::string body = "") const;
+  void FollowChecks();
   void MakeDue();
 
   const ConsulConfig& config_;
@@ -68,11 +76,12 @@ class HostServices {
   ListFile file_;
   internal::HostList list_;
   DiskWork folder_disk_;
-  TurnQueue changes_, repairs_;
+  TurnQueue changes_, repairs_, saves_;
   Wakeup due_;
-  bool is_due_ = false, files_are_due_ = true;
+  bool is_due_ = false, files_are_due_ = true, was_reloaded_ = false, arrives_ = true;
   Problems of_files_, of_services_;
   std::string of_sync_;
+  TtlReports reports_;
   HostChecks checks_;
 };
 

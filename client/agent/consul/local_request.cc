@@ -75,7 +75,7 @@ ProgramCall::Kind KindOfCall(const ServerCall& call, std::string_view path) {
   // Older clients GET where Consul now wants PUT.
   if ((is_get || is_put) && is_below({kDeregistrationPath})) return kDeregistration;
   if ((is_get || is_put) && is_below({"/v1/agent/check/deregister/"})) return kChange;
-  if (is_below({"/v1/agent/check/"})) return is_put && path == "/v1/agent/check/register" ? kChange : kWrite;
+  if (is_below({"/v1/agent/check/"})) return is_put && path == "/v1/agent/check/register" ? kChange : kReport;
   if (is_put && path == "/v1/agent/service/register") return kChange;
   if (is_put && path == "/v1/agent/reload") return kReload;
   if (!is_get) return is_below({"/v1/session/renew/"}) ? kRenewal : kWrite;

@@ -22,6 +22,7 @@ struct ProgramCall {
     kLookup,   // a read of services, checks or nodes that may be old
     kRenewal,  // of a session; it never writes to the log
     kWrite,
+    kReport,          // to a TTL check
     kChange,          // of a service or a check in the host's list
     kDeregistration,  // of a service
     kReload

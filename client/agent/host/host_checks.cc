@@ -117,7 +117,7 @@ void HostChecks::Follow(const internal::HostList& list) {
   CheckConfigs wanted;
   for (const internal::HostService& service : list.services()) {
     for (const internal::HostCheck& check : service.checks()) {
-      if (check.has_run()) wanted.emplace(check.stamp(), ConfigOfListed(check));
+      if (!check.run().has_ttl()) wanted.emplace(check.stamp(), ConfigOfListed(check));
     }
   }
   if (runners_ == nullptr && !wanted.empty()) runners_ = std::make_unique<Runners>(on_change_);

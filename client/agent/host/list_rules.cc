@@ -82,6 +82,7 @@ void ApplyChange(const internal::HostChange& change, const ChangeSource& source,
   for (HostService& listed : *list.mutable_services()) {
     const auto present = present_form(listed);
     if (present == change.present().end()) continue;
+    listed.set_generation(present->generation());
     EraseWhere(listed.mutable_checks(), [&present](const HostCheck& check) {
       return std::ranges::count(present->checks(), check.stamp(), &HostCheck::stamp) == 0;
     });
@@ -95,9 +96,11 @@ void ApplyChange(const internal::HostChange& change, const ChangeSource& source,
 }
 
 void ApplyAdvice(const internal::HostAdvice& advice, HostList& list) {
-  list.set_adopts(false);
-  *list.mutable_adopted() = advice.adopted();
-  *list.mutable_left() = advice.left();
+  if (list.adopts()) {
+    list.set_adopts(false);
+    *list.mutable_adopted() = advice.adopted();
+    *list.mutable_left() = advice.left();
+  }
   EraseWhere(list.mutable_services(), [&advice](const HostService& listed) {
     const auto is_meant = std::bind_front(HasSameName, std::cref(listed));
     const bool can_be_sent =
@@ -120,6 +123,17 @@ void ForgetDefinitions(const std::function<bool(const std::string&, const std::s
   DropEmptyNode(list);
 }
 
+bool HasAllStamps(const HostList& list, const internal::HostDefinition& definition) {
+  return std::ranges::all_of(definition.stamps(), [&](const std::string& stamp) {
+    const auto is_meant = [&](const auto& one) {
+      return one.stamp() == stamp && one.file() == definition.file();
+    };
+    return std::ranges::any_of(list.services(), [&is_meant](const HostService& service) {
+      return is_meant(service) || std::ranges::any_of(service.checks(), is_meant);
+    });
+  });
+}
+
 HostList SummaryOf(const HostList& list) {
   HostList summary;
   summary.set_secret(list.secret());
@@ -132,7 +146,13 @@ HostList SummaryOf(const HostList& list) {
     named.set_id(service.id());
     named.set_name(service.name());
     named.set_stamp(service.stamp());
-    for (const HostCheck& check : service.checks()) named.add_checks()->set_stamp(check.stamp());
+    named.set_generation(service.generation());
+    for (const HostCheck& check : service.checks()) {
+      HostCheck& stamped = *named.add_checks();
+      stamped.set_stamp(check.stamp());
+      if (check.run().remove_after_s() != 0)
+        stamped.mutable_run()->set_remove_after_s(check.run().remove_after_s());
+    }
   }
   return summary;
 }

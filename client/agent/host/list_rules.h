@@ -30,6 +30,8 @@ void ApplyAdvice(const internal::HostAdvice& advice, internal::HostList& list);
 // Removes the services and checks for whose `file` and `stamp` the function returns true.
 void ForgetDefinitions(const std::function<bool(const std::string& file, const std::string& stamp)>& is_gone,
                        internal::HostList& list);
+// True if the list still has all that the definition has added.
+bool HasAllStamps(const internal::HostList& list, const internal::HostDefinition& definition);
 
 // What members need for a comparison. It has no definitions and logins, and no service that is being removed.
 internal::HostList SummaryOf(const internal::HostList& list);

@@ -110,6 +110,7 @@ class HttpServer::Connection final : public Program {
   Connection(Core& core, tcp::socket socket)
       : core_(core),
         socket_(std::move(socket)),
+        descriptor_(socket_.native_handle()),
         limit_(socket_.get_executor()),
         place_(core.connections.insert(core.connections.end(), this)) {
     buffer_.max_size(2 * size_t{core.options.most_head_bytes});
@@ -120,6 +121,12 @@ class HttpServer::Connection final : public Program {
   bool is_idle() const { return is_idle_ && is_open(); }
   bool has_left() const override { return has_left_; }
 
+  bool HasClosed() const override {
+    char byte = 0;
+    const ssize_t count = recv(descriptor_, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+    return count == 0 || (count < 0 && errno != EAGAIN);
+  }
+
   void Close() {
     error_code ignored;
     ignored = socket_.close(ignored);
@@ -129,7 +136,7 @@ class HttpServer::Connection final : public Program {
     is_watched_ = true;
     socket_.async_wait(tcp::socket::wait_read, watching_.Guard([this, gone](const error_code& error) {
       char byte = 0;
-      const ssize_t count = error ? 0 : recv(socket_.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+      const ssize_t count = error ? 0 : recv(descriptor_, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
       if (count < 0 && errno == EAGAIN) return WatchForHangUp(gone);
       if (count > 0) return;  // It is the next request.
       has_left_ = true;
@@ -181,6 +188,7 @@ class HttpServer::Connection final : public Program {
  private:
   Core& core_;
   tcp::socket socket_;
+  const int descriptor_;
   asio::steady_timer limit_;
   const std::list<Connection*>::iterator place_;
   boost::beast::flat_buffer buffer_;

@@ -33,6 +33,8 @@ class Program {
   // For a request that waits long. `gone` runs if the program hangs up before the handler has returned.
   virtual void WatchForHangUp(std::function<void()> gone) = 0;
   virtual bool has_left() const = 0;
+  // Looks at the connection now. A program that has only closed its sending half still gets its answer.
+  virtual bool HasClosed() const = 0;
 };
 
 class HttpServer {

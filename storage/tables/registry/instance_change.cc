@@ -79,14 +79,14 @@ void InstanceChange::PutAfterExpiry(int64_t ttl_s) {
   Put();
 }
 
-void InstanceChange::Delete() {
-  Remove();
+void InstanceChange::Delete(cairn::internal::RemovalCause cause) {
+  Remove(cause);
   if (record_.lease() != 0) txn_->EndLease(record_.lease());
 }
 
-void InstanceChange::DeleteAfterExpiry() { Remove(); }
+void InstanceChange::DeleteAfterExpiry() { Remove(cairn::internal::REMOVAL_CAUSE_OTHER); }
 
-void InstanceChange::Remove() {
+void InstanceChange::Remove(cairn::internal::RemovalCause cause) {
   EndQuiet();
   ForgetFlaps(kInstanceTtl);
   for (const cairn::internal::CheckRecord& check : before_.checks()) {
@@ -99,7 +99,7 @@ void InstanceChange::Remove() {
   txn_->Delete(Space::kSystem, key_);
   floor.Finish();
   CountChange(AsOwned(before_), {}, txn_);
-  RememberDecisions(key_, record_, txn_);
+  RememberDecisions(key_, record_, cause, txn_);
 }
 
 void InstanceChange::EndQuiet() {

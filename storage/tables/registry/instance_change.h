@@ -45,7 +45,7 @@ class InstanceChange {
   void PutWithLease(int64_t ttl_s);
   void PutAfterExpiry(int64_t ttl_s);
   // AfterExpiry: its lease is ending by itself.
-  void Delete();
+  void Delete(cairn::internal::RemovalCause cause);
   void DeleteAfterExpiry();
   // What its checks have come to in their quiet time is forgotten.
   void EndQuiet();
@@ -62,7 +62,7 @@ class InstanceChange {
   void Describe(cairn::internal::RegistryResult* result) const;
 
  private:
-  void Remove();
+  void Remove(cairn::internal::RemovalCause cause);
 
   const std::string key_;
   TableTxn* const txn_;

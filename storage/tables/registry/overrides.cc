@@ -165,16 +165,17 @@ void UpdateOverrides(InstanceRecord* record) {
   if (overrides.ByteSizeLong() == 0) record->clear_overrides();
 }
 
-void RememberDecisions(std::string_view instance_key, const InstanceRecord& record, TableTxn* txn) {
+void RememberDecisions(std::string_view instance_key, const InstanceRecord& record,
+                       internal::RemovalCause cause, TableTxn* txn) {
   if (!record.has_overrides() && !record.is_of_agent()) return;
   RemovedInstanceRecord removed;
-  removed.set_stays_removed(record.is_of_agent());
+  if (record.is_of_agent()) removed.set_cause(cause);
   InstanceOverrides& lasting = *removed.mutable_overrides() = record.overrides();
   lasting.clear_drain();
   lasting.clear_edit();
   lasting.clear_edited_fields();
   if (!IsTakenOutByOwnApi(record)) lasting.clear_state();
-  if (lasting.ByteSizeLong() == 0 && !removed.stays_removed()) return;
+  if (lasting.ByteSizeLong() == 0 && removed.cause() == internal::REMOVAL_CAUSE_OTHER) return;
   if (lasting.has_state()) removed.set_set_state(record.set_state());
   removed.set_address(AddressInSpec(record));
   removed.set_owner(record.owner());
@@ -187,12 +188,8 @@ void RememberDecisions(std::string_view instance_key, const InstanceRecord& reco
 void RecallDecisions(std::string_view instance_key, InstanceRecord* record, TableTxn* txn) {
   const std::optional<TableValue> value = txn->Get(Space::kSystem, RemovedKeyOf(instance_key));
   if (!value.has_value()) return;
-  RemovedInstanceRecord removed = ParseRemoved(*value);
-  if (removed.address() != AddressInSpec(*record)) {
-    if (!removed.stays_removed()) return;
-    removed.clear_stays_removed();  // Its agent lists it again, whatever its address.
-    return txn->Put(Space::kSystem, RemovedKeyOf(instance_key), removed.SerializeAsString(), value->lease);
-  }
+  const RemovedInstanceRecord removed = ParseRemoved(*value);
+  if (removed.address() != AddressInSpec(*record)) return;
   record->set_set_state(removed.set_state());
   *record->mutable_overrides() = removed.overrides();
   ForgetDecisions(instance_key, txn);

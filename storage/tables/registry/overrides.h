@@ -39,8 +39,9 @@ void EndDecisions(const internal::InstanceRegistration& command, internal::Insta
 // Call it before each write of a record. It notes a failure, and drops the details of what has ended.
 void UpdateOverrides(internal::InstanceRecord* record);
 
-// The instance is being removed. With `is_of_agent`, the removal itself is such a decision.
-void RememberDecisions(std::string_view instance_key, const internal::InstanceRecord& record, TableTxn* txn);
+// The instance is being removed. The cause is kept for its agent.
+void RememberDecisions(std::string_view instance_key, const internal::InstanceRecord& record,
+                       internal::RemovalCause cause, TableTxn* txn);
 // The instance was not registered. `record` has its new spec.
 void RecallDecisions(std::string_view instance_key, internal::InstanceRecord* record, TableTxn* txn);
 // Returns false if none was remembered.

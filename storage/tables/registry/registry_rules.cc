@@ -120,19 +120,14 @@ void EndMaintenance(InstanceRecord* record) {
   if (record->has_overrides()) record->mutable_overrides()->clear_maintenance();
 }
 
-// Call it before a removal that the instance's agent may undo.
-void LetAgentRestore(InstanceRecord* record) { record->clear_is_of_agent(); }
-
 ClientError Deregister(const cairn::internal::InstanceRemoval& command, TableTxn* txn,
                        RegistryResult* result) {
   InstanceChange change(RecordKey(command.key()), txn);
   const ClientError error = change.Check(command.key().generation());
   if (error != ClientError::kOk) return error;
-  if (command.origin() == internal::ORIGIN_CONSUL) {
-    EndMaintenance(&change.record());
-    LetAgentRestore(&change.record());
-  }
-  change.Delete();
+  const bool is_by_consul = command.origin() == internal::ORIGIN_CONSUL;
+  if (is_by_consul) EndMaintenance(&change.record());
+  change.Delete(is_by_consul ? internal::REMOVAL_CAUSE_OTHER : internal::REMOVAL_CAUSE_OPERATOR);
   if (result != nullptr) result->set_generation(change.record().generation());
   return ClientError::kOk;
 }
@@ -242,7 +237,7 @@ void EndCriticalTime(const std::string& critical_key, TableTxn* txn) {
   if (more == 0) {
     txn->Delete(Space::kSystem, critical_key);
     EndMaintenance(&change.record());
-    return change.Delete();
+    return change.Delete(internal::REMOVAL_CAUSE_CRITICAL_CHECK);
   }
   critical.set_put_off_s(critical.put_off_s() + more);
   txn->Put(Space::kSystem, critical_key, critical.SerializeAsString(), txn->GrantLease(more));
@@ -304,7 +299,6 @@ void ExpireRecord(const std::string& key, TableTxn* txn) {
   }
   const uint32_t more = PutOff(key, record.remove_after_s(), record.put_off_s(), txn);
   if (more == 0) {
-    LetAgentRestore(&record);
     change.DeleteAfterExpiry();
     return;
   }

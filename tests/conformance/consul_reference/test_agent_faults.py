@@ -23,12 +23,13 @@ class Fleet:
     """The hosts of one system. Each has a page on loopback, which the checks of `/` find and those of `/no` do not."""
 
     def __init__(self, stack, hosts, servers):
-        self.hosts, self.servers, self.stack = hosts, servers, stack
+        self.hosts, self.servers = hosts, servers
         for host in hosts:
             stack.callback(lambda one=host: (one.kill(), print(one.log())))
             host.start_and_wait()
-            command = ["nsenter", f"--net={host.namespace}", sys.executable, "-m", "http.server", "80", "-b", "127.0.0.1"]
-            page = subprocess.Popen(command, cwd=host.state.parent, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            command = [sys.executable, "-m", "http.server", "80", "-b", "127.0.0.1"]
+            quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+            page = subprocess.Popen(["nsenter", f"--net={host.namespace}", *command], cwd=host.state.parent, **quiet)
             stack.callback(lambda one=page: (one.kill(), one.wait()))
 
     def write(self, host, path, body=None):
@@ -53,7 +54,7 @@ class Fleet:
                     self.change(host, change)
                 finally:
                     server.resume()
-                time.sleep(seconds)
+                time.sleep(seconds)  # allowed-sleep: the server carries out what it still has
             return
         self.change(host, change)
         if "pause" in fault:
@@ -63,7 +64,7 @@ class Fleet:
         else:
             begin, end = host.kill, host.start_and_wait
         begin()
-        time.sleep(seconds)
+        time.sleep(seconds)  # allowed-sleep: the length of the fault
         if fault == "reused address":
             shutil.rmtree(host.state)
         end()
@@ -81,7 +82,8 @@ class Fleet:
         api = ConsulApi(self.servers[0].endpoint)
         numbers = {host.address: number for number, host in enumerate(self.hosts)}
         entries = [entry for name in api.get("catalog/services") for entry in api.get(f"health/service/{name}?passing")]
-        return {(numbers[one["Node"]["Node"]], one["Service"]["ID"]) for one in entries if one["Node"]["Node"] in numbers}
+        named = {(one["Node"]["Node"], one["Service"]["ID"]) for one in entries}
+        return {(numbers[node], name) for node, name in named if node in numbers}
 
 
 def plan_of(seed):
@@ -116,7 +118,8 @@ def test_both_agents_end_with_the_same_healthy_services(programs, request):
             # Otherwise a new machine could not take a dead one's name for 72 hours.
             settings |= {"retry_join": peers, "retry_interval": "1s", "disable_host_node_id": True}
             settings |= {"node_id": f"00000000-0000-4000-8000-{number:012}"}
-            host = Host(cluster, number, consul_agent_command(programs["consul"], cluster.directory, address, **settings))
+            command = consul_agent_command(programs["consul"], cluster.directory, address, **settings)
+            host = Host(cluster, number, command)
             host.state = cluster.directory / address
             return host
 
@@ -132,8 +135,7 @@ def test_both_agents_end_with_the_same_healthy_services(programs, request):
                 fleet.play(*step)
             with contextlib.suppress(AssertionError, TimeoutError):
                 wait_until(lambda: fleet.healthy() == expected, SECONDS, "the end", every=1)
-            # A late write or a stale heartbeat would show by now.
-            time.sleep(15)
+            time.sleep(15)  # allowed-sleep: a late write or a wrong heartbeat needs this time to show
             return fleet.healthy()
 
         with concurrent.futures.ThreadPoolExecutor() as pool:

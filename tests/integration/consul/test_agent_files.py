@@ -32,7 +32,8 @@ def test_a_reload_follows_the_folder_and_leaves_the_programs_services(cli, clust
     script = {"id": "script", "args": ["sh", "-c", f"echo well; exit $(cat {tmp_path}/code)"], "interval": "1s"}
     ttl = {"id": "ttl", "ttl": "1h"}
     save(tmp_path, "code", "0")
-    save(tmp_path, "web.json", {"service": {"name": "web", "port": 80, "enable_tag_override": True, "checks": [script, ttl]}})
+    web = {"name": "web", "port": 80, "enable_tag_override": True, "checks": [script, ttl]}
+    save(tmp_path, "web.json", {"service": web})
     save(tmp_path, "more.json", {"datacenter": "dc1", "services": [{"name": "a"}, {"name": "b"}]}, "utf-16")
     save(tmp_path, "check.json", {"check": {"name": "node", "args": ["true"], "interval": "1s"}}, "utf-8-sig")
     save(tmp_path, "consul.hcl", 'data_dir = "/opt/consul"\nacl {\n  tokens {\n    service = "x"\n  }\n}\n')
@@ -60,6 +61,22 @@ def test_a_reload_follows_the_folder_and_leaves_the_programs_services(cli, clust
         (tmp_path / "more.json").unlink()
         agent.start()
         wait_until(lambda: set(agent.api.get("agent/services")) == {"web", "program"}, WAIT_SECONDS, "the removal")
+
+
+def test_a_restart_undoes_no_decision_and_a_reload_only_a_removal(cli, cluster, tmp_path):
+    save(tmp_path, "all.json", {"services": [{"name": "removed"}, {"name": "drained"}]})
+    with ConsulAgent(cli, cluster.endpoints, config_dir=tmp_path) as agent:
+        agent.api.put("agent/reload")
+        agent.stop(signal.SIGKILL)
+        cluster.root.Registry.Deregister(instances=[{"service": "removed", "id": "127.0.0.1/removed"}])
+        cluster.root.Registry.Drain(instance={"service": "drained", "id": "127.0.0.1/drained"})
+        save(tmp_path, "new.json", {"service": {"name": "new"}})
+        agent.start()
+        agent.wait_for_log("no longer this agent's")
+        assert set(agent.api.get("agent/services")) == {"drained", "new"}
+        agent.api.put("agent/reload")
+        assert set(agent.api.get("agent/services")) == {"drained", "new", "removed"}
+        assert cluster.root.Registry.Discover(service="drained").instances[0].draining
 
 
 @pytest.mark.parametrize(

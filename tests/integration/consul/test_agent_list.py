@@ -5,10 +5,10 @@ import itertools
 import stat
 
 import pytest
-from harness import Cluster, wait_until
+from harness import Cluster
 from harness.auth import AuthCluster, add_user, fixed_token, grant
-from harness.consul import WAIT_SECONDS, ConsulApi
-from harness.consul_agent import ConsulAgent, health_page
+from harness.consul import ConsulApi
+from harness.consul_agent import ConsulAgent, eventually, health_page
 
 ADDRESSES = (f"127.0.1.{number}" for number in itertools.count(1))
 TTL = {"TTL": "1h", "Status": "passing"}
@@ -34,11 +34,8 @@ class OnHost:
         return {name: check["Status"] for name, check in self.api.get("agent/checks").items()}
 
     def passing(self):
-        return {name for name in self.services() if self.api.ask("GET", f"agent/health/service/id/{name}").status == 200}
-
-
-def eventually(find, expected):
-    wait_until(lambda: find() == expected, WAIT_SECONDS, str(expected), every=0.1)
+        answers = {name: self.api.ask("GET", f"agent/health/service/id/{name}") for name in self.services()}
+        return {name for name, answer in answers.items() if answer.status == 200}
 
 
 def test_the_agent_runs_the_checks_and_an_idle_host_writes_nothing(cli, cluster):
@@ -94,6 +91,22 @@ def test_services_return_to_an_empty_cluster_and_removed_ones_stay_removed(cli, 
             assert host.api.get("agent/service/web")["Tags"] == ["a"]
 
 
+def test_a_restored_ttl_check_has_its_last_report_and_not_its_first_status(cli, cluster):
+    host = OnHost(cluster)
+    with ConsulAgent(cli, cluster.endpoints, address=host.address) as agent:
+        for name, check in (("failed", TTL), ("passed", {"TTL": "1h"}), ("unreported", TTL)):
+            agent.api.register(name, Check=check | {"CheckID": name})
+        agent.api.put("agent/check/fail/failed")
+        agent.api.put("agent/check/update/passed", {"status": "passing", "Output": "well"})
+        host.api.put("catalog/deregister", {"Node": host.address})
+        eventually(host.checks, {"failed": "critical", "passed": "passing", "unreported": "passing"})
+        # After a restart, the agent cannot know.
+        agent.stop()
+        host.api.put("catalog/deregister", {"Node": host.address})
+        agent.start()
+        eventually(host.checks, dict.fromkeys(("failed", "passed", "unreported"), "critical"))
+
+
 def test_only_consuls_own_removal_is_undone_and_direct_callers_are_left_alone(cli, cluster):
     host = OnHost(cluster)
     with ConsulAgent(cli, cluster.endpoints, address=host.address) as agent:
@@ -107,7 +120,7 @@ def test_only_consuls_own_removal_is_undone_and_direct_callers_are_left_alone(cl
         eventually(lambda: agent.report()["services"], 1)
         eventually(host.services, {"by-catalog", "direct", "taken-over"})
         assert host.api.get("agent/service/taken-over")["Port"] == 2
-        agent.api.register("by-operator")
+        agent.api.register("by-operator", Address="10.0.0.1")
         host.api.put("agent/service/deregister/by-operator")
         agent.restart()
         eventually(lambda: "by-operator" in host.services(), True)
@@ -133,13 +146,16 @@ def test_a_reused_address_revives_nothing_and_a_lost_list_loses_nothing(cli, clu
             agent.api.register(f"{name}-unchecked", ID="unchecked", Check=TTL)
             agent.api.put("agent/check/deregister/service:unchecked")
         everything = {"plain", "checked", "unchecked"}
-        agents["fresh"].api.put("agent/check/register", {"Name": "node", **page.check})
+        for name in ("fresh", "forgetful"):
+            agents[name].api.put("agent/check/register", {"Name": "node", **page.check})
         for name in ("fresh", "forgetful", "returning"):
             eventually(hosts[name].passing, everything)
         session = agents["fresh"].api.session(Checks=["service:checked"])
         second = start(hosts["shared"])
         second.api.register("of-second")
         agents["shared"].api.register("of-first")
+        agents["shared"].api.register("silent", Check=TTL | {"TTL": "2s"})
+        agents["shared"].api.put("agent/check/register", {"Name": "node", **page.check})
         agents["forgetful"].restart(keeps_list=False)
         for name in ("fresh", "used", "returning", "elsewhere"):
             agents[name].stop()
@@ -160,8 +176,11 @@ def test_a_reused_address_revives_nothing_and_a_lost_list_loses_nothing(cli, clu
         assert cluster_expired(cluster, "forgetful") == cluster_expired(cluster, "shared") == 0
         assert hosts["shared"].passing() == everything | {"of-first", "of-second"}
         assert "registered again" not in agents["shared"].log() + second.log()
+        # An agent without a list runs no checks, so its heartbeat revives only the other two.
+        hosts["fresh"].api.put("agent/host/renew")
+        assert cluster_expired(cluster, "fresh") == 1
         page.status = 500
-        eventually(lambda: hosts["forgetful"].checks()["service:checked"], "critical")
+        eventually(hosts["forgetful"].checks, {"service:checked": "critical", "node": "critical"})
 
 
 def cluster_expired(cluster, host):

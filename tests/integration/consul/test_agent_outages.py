@@ -1,13 +1,17 @@
 """The agent's port and DNS while a member hangs, or all are away."""
 
 import concurrent.futures
+import contextlib
 import subprocess
 
+import grpc
+import pytest
 from harness import Cluster, wait_until
-from harness.auth import AuthCluster, add_user, fixed_token, grant
+from harness.auth import READWRITE, AuthCluster, add_user, fixed_token, grant, send_http
 from harness.cluster import free_port
 from harness.consul import WAIT_SECONDS, ConsulApi
 from harness.consul_agent import ConsulAgent
+from harness.peer_relay import PeerRelay
 
 
 def test_a_write_that_the_agent_gave_up_never_undoes_a_later_one(cli, server):
@@ -65,6 +69,51 @@ def test_the_log_takes_only_the_newest_fence_of_each_agent(cli, server):
         new_fence(agent.endpoint.split(":")[1])
         assert agent.api.put("kv/a", "2")
         assert agent.api.ask("PUT", "agent/host/fence?slot=1").status == 404
+
+
+@pytest.mark.default_times
+def test_the_agent_does_not_repeat_what_a_program_has_given_up(cli, server):
+    with Cluster(server, start=False) as cluster, contextlib.closing(PeerRelay(cluster)) as relay:
+        cluster.start()
+        with ConsulAgent(cli, cluster.endpoints) as agent:
+            wait_until(lambda: agent.api.put("kv/a", "0"), WAIT_SECONDS, "a write")
+            lost = agent.member_in_use(cluster)
+            cluster.lead_from(next(i for i, member in enumerate(cluster.members) if member is not lost))
+            lost = agent.member_in_use(cluster)
+            relay.cut_off(lost)
+            with contextlib.closing(send_http(agent.endpoint, "PUT", "/v1/kv/a", "1")) as given_up:
+                wait_until(lambda: agent.member_in_use(cluster) is not lost, WAIT_SECONDS, "another member")
+                wait_until(lambda: agent.api.put("kv/a", "2"), WAIT_SECONDS, "a write")
+                relay.heal()
+                assert given_up.getresponse().status == 500
+            assert agent.api.get("kv/a?raw") == 2
+
+
+def test_a_fence_needs_neither_a_login_nor_a_rate_and_outlasts_a_refusal(cli, server, tmp_path):
+    with AuthCluster(server, 1) as cluster:
+        cluster.enable()
+        add_user(cluster.root, "limited")
+        cluster.root.Access.SetLimits(user="limited", limits={"rate": 1})
+        (own := tmp_path / "token").write_text(fixed_token(cluster.root, "limited"))
+        limited = ConsulApi(cluster.endpoints[0], headers={"X-Consul-Token": own.read_text()})
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            assert set(pool.map(lambda _: limited.ask("PUT", "agent/host/fence?slot=1").status, range(20))) == {200}
+        assert ConsulApi(cluster.endpoints[0]).ask("PUT", "agent/host/fence/keys?slot=1").status == 403
+
+        with contextlib.suppress(grpc.RpcError):  # The role may exist.
+            cluster.root.Auth.RoleAdd(name="anonymous")
+        cluster.root.Auth.RoleGrantPermission(name="anonymous", perm={"permType": READWRITE, "key": b"a"})
+
+        def revision():
+            return cluster.root.KV.Range(key=b"a").header.revision
+
+        with ConsulAgent(cli, cluster.endpoints) as agent:
+            before = revision()
+            assert agent.api.put("kv/a", "1") and revision() == before + 2
+            root = ConsulApi(agent.endpoint, headers={"X-Consul-Token": fixed_token(cluster.root, "root")})
+            before = revision()
+            assert root.ask("PUT", "kv/a?acquire=00000000-0000-4000-8000-000000000000").status == 500
+            assert root.put("kv/a", "3") and revision() == before + 1
 
 
 def test_lookups_and_dns_outlast_the_cluster_for_their_token_and_keys_do_not(cli, server, tmp_path):

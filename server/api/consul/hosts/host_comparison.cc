@@ -1,6 +1,7 @@
 #include "server/api/consul/hosts/host_comparison.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -49,7 +50,6 @@ class HostComparison {
     }
     if (!listed->stamp().empty() && listed->stamp() != mark.stamp) {
       AddName(*listed, result_.advice.mutable_missing());
-      if (mark.owner == owner_ && !instance.expired()) Renew(instance);
       return;
     }
     if (CompareChecks(instance, *listed)) Renew(instance);
@@ -65,8 +65,7 @@ class HostComparison {
     for (const auto& [name, listed] : unmatched_) AddName(*listed, advice.mutable_missing());
     result_.needs_sync = list_.adopts() || !result_.reports.empty() || !result_.unknown.empty() ||
                          !result_.unknown_checks.empty() || !advice.missing().empty() ||
-                         !advice.released().empty() || advice.adopted_size() != list_.adopted_size() ||
-                         advice.left_size() != list_.left_size();
+                         !advice.released().empty();
     return std::move(result_);
   }
 
@@ -97,6 +96,7 @@ class HostComparison {
     const int64_t number = instance.create_revision();
     const bool is_silent = IsBoundToHost(instance) ? instance.expired() : HasExpiredTtl(instance);
     const bool has_runs = std::ranges::any_of(instance.checks(), IsRunByAgent);
+    if (IsBoundToHost(instance) && is_silent) was_silent_ = true;
     if (mark.owner == owner_) {
       result_.unknown.push_back(instance);
     } else if (!has_runs && (adopted_.contains(number) || (list_.adopts() && !is_silent))) {
@@ -106,8 +106,8 @@ class HostComparison {
       Renew(instance);
     } else if (list_.adopts() || left_.contains(number)) {
       result_.advice.add_left(number);
-    } else if (is_silent) {
-      // Until then, another agent of the same address may be keeping it.
+    } else if (is_silent && (IsBoundToHost(instance) || list_.arrives())) {
+      // Another agent of the same address may still be keeping the others, also one whose TTL has run out.
       result_.unknown.push_back(instance);
     }
   }
@@ -117,8 +117,10 @@ class HostComparison {
   bool AdoptChecks(const v1::Instance& instance, const Checks& checks) {
     if (!MayWrite(instance)) return false;
     HostService service;
-    service.set_id(ServiceIdOf(instance));
-    service.set_name(instance.service());
+    if (!IsConsulNode(instance)) {
+      service.set_id(ServiceIdOf(instance));
+      service.set_name(instance.service());
+    }
     for (const v1::Check& check : checks) {
       if (!IsRunByAgent(check)) continue;
       const AgentMark mark = AgentMarkOf(instance, check);
@@ -137,38 +139,44 @@ class HostComparison {
   bool IsAbandoned(const v1::Instance& instance, const v1::Check& check, const AgentMark& mark) const {
     if (mark.owner.empty() || mark.owner == owner_) return !mark.owner.empty();
     if (!IsConsulNode(instance)) return IsRunByAgent(check);
-    // The check of a former host would fail all services of this one.
-    return (IsRunByAgent(check) || HasExpiredTtl(instance, check.id())) && MayWrite(instance);
+    // The check of a former host would fail all services of this one. A second agent restores its own.
+    return list_.arrives() && MayWrite(instance) &&
+           (!list_.adopts() || IsRunByAgent(check) || HasExpiredTtl(instance, check.id()));
   }
 
   // Returns false if a renewal would let callers believe a state that the agent has not confirmed.
   bool CompareChecks(const v1::Instance& instance, const HostService& listed) {
+    const bool is_node = IsConsulNode(instance);
     bool is_confirmed = true;
     int matched = 0;
-    std::vector<v1::Check> abandoned;
+    std::vector<std::string> abandoned;
     for (const v1::Check& check : instance.checks()) {
       const AgentMark mark = AgentMarkOf(instance, check);
       const auto known = std::ranges::find(listed.checks(), mark.stamp, &HostCheck::stamp);
-      if (known == listed.checks().end() || (IsConsulNode(instance) && mark.owner != owner_)) {
-        if (IsAbandoned(instance, check, mark)) abandoned.push_back(check);
-        continue;
+      if (known != listed.checks().end() && (!is_node || mark.owner == owner_ || MayWrite(instance))) {
+        ++matched;
+        if (!CompareState(instance, check, *known)) is_confirmed = false;
+      } else if (IsAbandoned(instance, check, mark)) {
+        const bool may_adopt = list_.adopts() && IsRunByAgent(check) && !(is_node && was_silent_);
+        if (!may_adopt || !AdoptChecks(instance, std::array{check})) abandoned.push_back(check.id());
       }
-      ++matched;
-      if (IsRunByAgent(check) && !CompareState(instance, check, *known)) is_confirmed = false;
     }
-    if (matched < listed.checks_size()) AddName(listed, result_.advice.mutable_missing());
-    if (!abandoned.empty() &&
-        !(list_.adopts() && !IsConsulNode(instance) && AdoptChecks(instance, abandoned))) {
-      auto& ids = result_.unknown_checks.emplace_back(instance, std::vector<std::string>()).second;
-      for (const v1::Check& check : abandoned) ids.push_back(check.id());
+    // The old checks stay until the new ones are there, because a service without checks passes.
+    if (matched < listed.checks_size()) {
+      AddName(listed, result_.advice.mutable_missing());
+      return false;
     }
+    if (!abandoned.empty()) result_.unknown_checks.emplace_back(instance, std::move(abandoned));
     return is_confirmed;
   }
 
   // The result is that of CompareChecks().
   bool CompareState(const v1::Instance& instance, const v1::Check& check, const HostCheck& known) {
     const auto stored = std::ranges::find(instance.check_status(), check.id(), &v1::CheckStatus::id);
-    if (stored != instance.check_status().end() && stored->state() == known.state()) return true;
+    if (stored == instance.check_status().end() || stored->state() == known.state()) return true;
+    // A program reports a TTL check itself. The agent only gives a restored one its last state.
+    if (!IsRunByAgent(check) && (!check.has_ttl() || stored->state() != v1::INSTANCE_STATE_STARTING))
+      return true;
     if (known.state() != v1::INSTANCE_STATE_UNSPECIFIED) {
       v1::Heartbeat& report = result_.reports.emplace_back(HeartbeatOf(instance));
       report.set_check(check.id());
@@ -184,6 +192,7 @@ class HostComparison {
   const std::string owner_;
   const std::set<int64_t> adopted_, left_;
   std::map<std::pair<std::string, std::string>, const HostService*> unmatched_;  // by ID and name
+  bool was_silent_ = false;  // The host of a service that the list lacks has been silent.
   HostDifference result_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 
@@ -45,6 +46,18 @@ std::string RemovedKeyOfListed(const std::string& node, const internal::HostServ
       storage::InstanceKeyOf({"default", service.name(), InstanceIdOf(node, service.id())}));
 }
 
+bool StaysRemoved(const internal::HostService& listed, const storage::TableValue& record) {
+  internal::RemovedInstanceRecord removed;
+  if (record.mod_revision.value() < listed.generation() || !removed.ParseFromString(*record.bytes))
+    return false;
+  // A check can also have been critical because the agent could not report to the cluster.
+  const bool still_fails = std::ranges::any_of(listed.checks(), [](const internal::HostCheck& check) {
+    return check.run().remove_after_s() != 0 && check.state() == v1::INSTANCE_STATE_CRITICAL;
+  });
+  return removed.cause() == internal::REMOVAL_CAUSE_OPERATOR ||
+         (removed.cause() == internal::REMOVAL_CAUSE_CRITICAL_CHECK && still_fails);
+}
+
 }  // namespace
 
 struct HostRoutes::Sync {
@@ -61,9 +74,13 @@ void HostRoutes::AddTo(HttpRouter& router) {
   const auto self = shared_from_this();
   router.Add("PUT", consul_host::kRenewalPath, {Rule::kLogin, kNeverLimited},
              std::bind_front(&HostRoutes::Renew, self), kMaxHostListBytes);
-  router.Add("PUT", consul_host::kSyncPath, Rule::kLogin, std::bind_front(&HostRoutes::BeginSync, self),
-             kMaxHostListBytes);
-  router.Add("PUT", consul_host::kFencePath, Rule::kLogin, std::bind_front(&ConsulStore::RaiseFence, store_));
+  router.Add("PUT", consul_host::kSyncPath, {Rule::kLogin, kNeverLimited},
+             std::bind_front(&HostRoutes::BeginSync, self), kMaxHostListBytes);
+  // All programs of a host wait for its fence, so the limits of one user must not delay it.
+  for (const auto& [path, rule] :
+       {std::pair(consul_host::kFencePath, Rule::kLogin), std::pair(consul_host::kKeysFencePath, Rule::kKeys),
+        std::pair(consul_host::kServicesFencePath, Rule::kServiceWrite)})
+    router.Add("PUT", path, {rule, kNeverLimited}, std::bind_front(&ConsulStore::RaiseFence, store_));
   router.Add("GET", consul_host::kInstancesPath, Rule::kServiceList,
              std::bind_front(&HostRoutes::ListInstances, self));
 }
@@ -96,7 +113,9 @@ void HostRoutes::Renew(const HttpRequest& request, HttpReply reply) {
     answer["Differs"] = difference.needs_sync;
   } else {
     options_->registry->VisitNode("default", node, [&difference](const v1::Instance& instance) {
-      if (IsBoundToHost(instance)) difference.renewals.push_back(HeartbeatOf(instance));
+      // An agent without a list runs no checks.
+      if (IsBoundToHost(instance) && std::ranges::none_of(instance.checks(), IsRunByAgent))
+        difference.renewals.push_back(HeartbeatOf(instance));
       return true;
     });
   }
@@ -151,10 +170,12 @@ void HostRoutes::FindReleased(const std::shared_ptr<Sync>& sync, JointResult& re
                       .single = true});
   auto sort_out = [sync, end = result.Begin()](const absl::StatusOr<ConsulFound>& found) {
     if (!found.ok()) return end(found.status());
+    std::map<std::string, storage::TableValue> records;
+    for (const ConsulRow& row : found->rows) records[row.key] = row.value;
     std::set<std::string> released;
-    for (const ConsulRow& row : found->rows) {
-      internal::RemovedInstanceRecord removed;
-      if (removed.ParseFromString(*row.value.bytes) && removed.stays_removed()) released.insert(row.key);
+    for (const internal::HostService& listed : sync->list.services()) {
+      const auto record = records.find(RemovedKeyOfListed(sync->node, listed));
+      if (record != records.end() && StaysRemoved(listed, record->second)) released.insert(record->first);
     }
     internal::HostAdvice& advice = sync->advice;
     for (const internal::HostService& service : std::exchange(*advice.mutable_missing(), {})) {

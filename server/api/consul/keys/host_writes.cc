@@ -39,7 +39,7 @@ void ConsulStore::RaiseFence(const HttpRequest& request, HttpReply reply) {
     return reply(HttpResponse::Text(400, absl::StrCat("give ?slot a number from 0 to ", kLastSlot, "\n")));
   internal::ConsulCommand command;
   command.mutable_raise_fence()->set_agent(absl::StrCat(options_.callers.Of(request).node, ":", slot));
-  const Caller caller = reply.caller();
+  const Caller caller = options_.listener.OnBehalfOf(reply.caller());
   Propose(caller, std::move(command), [reply = std::move(reply)](const absl::StatusOr<Result>& done) mutable {
     reply(done.ok() ? HttpResponse::Text(200, done->fence()) : ConsulError(done.status()));
   });

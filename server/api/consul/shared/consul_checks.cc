@@ -183,6 +183,11 @@ void KeepReportedStates(const Instance& known, Instance* instance) {
   for (Check& check : *instance->mutable_checks()) {
     const Check* before = FindCheck(check.id(), known);
     if (before != nullptr && is_reported(*before) && is_reported(check)) check.clear_begin_state();
+    // The agent takes the check over from the members.
+    const cairn::v1::CheckStatus* status = FindStatus(check.id(), known);
+    if (before != nullptr && !before->has_ttl() && IsRunByAgent(check) && status != nullptr &&
+        status->state() != cairn::v1::INSTANCE_STATE_STARTING)
+      check.set_begin_state(status->state());
   }
 }
 

@@ -86,6 +86,7 @@ absl::StatusOr<HostAgent> HostAgent::Of(const HttpRequest& request, const Consul
   agent.ttl_s_ = *ttl_s;
   if (const std::string* secret = request.Header(consul_host::kListHeader)) agent.secret_ = *secret;
   agent.is_from_file_ = request.Header(consul_host::kFromFileHeader) != nullptr;
+  agent.restores_ = request.Header(consul_host::kRestoreHeader) != nullptr;
   return agent;
 }
 
@@ -115,11 +116,12 @@ absl::Status HostAgent::TakeCheck(const ConsulJson& json, const std::string& id,
   defined.set_stamp(HashWithSecret(secret_, absl::StrCat(instance->id(), "\n", defined.definition())));
   std::string& mark = (*instance->mutable_metadata())[kAgentCheckKey + check->id()];
   mark = absl::StrCat(OwnerOfList(secret_), " ", defined.stamp());
+  if (restores_) check->clear_begin_state();
+  const v1::Check& run = *defined.mutable_run() = *check;
   if (check->has_ttl()) return absl::OkStatus();
 
   if (absl::Status status = command.empty() ? CheckRun(*check) : absl::OkStatus(); !status.ok())
     return status;
-  v1::Check& run = *defined.mutable_run() = *check;
   defined.mutable_command()->Assign(command.begin(), command.end());
   absl::StrAppend(&mark, " ", TypeOfRun(run), " ",
                   MayBeAdopted(run) ? absl::Base64Escape(run.SerializeAsString()) : "");
@@ -160,10 +162,9 @@ internal::HostChange HostAgent::ChangeAmong(const std::vector<v1::Instance>& of_
     if (!IsConsulNode(instance) && AgentMarkOf(instance).owner != owner) continue;
     internal::HostService& present = *change.add_present();
     NameService(instance, &present);
-    for (const v1::Check& check : instance.checks()) {
-      const AgentMark mark = AgentMarkOf(instance, check);
-      if (!IsConsulNode(instance) || mark.owner == owner) present.add_checks()->set_stamp(mark.stamp);
-    }
+    present.set_generation(instance.generation());
+    for (const v1::Check& check : instance.checks())
+      present.add_checks()->set_stamp(AgentMarkOf(instance, check).stamp);
   }
   return change;
 }

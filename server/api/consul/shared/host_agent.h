@@ -46,7 +46,7 @@ class HostAgent {
   bool has_list() const { return !secret_.empty(); }
   // Without a heartbeat, the members run the checks.
   bool takes_services() const { return has_list() && ttl_s_ != 0; }
-  bool runs_scripts() const { return takes_services() && is_from_file_; }
+  bool runs_scripts() const { return takes_services() && (is_from_file_ || restores_); }
   void IgnoreList() { secret_.clear(); }
 
   // `instance` was read from `service`.
@@ -66,7 +66,7 @@ class HostAgent {
  private:
   uint32_t ttl_s_ = 0;
   std::string secret_;
-  bool is_from_file_ = false;
+  bool is_from_file_ = false, restores_ = false;
   internal::HostChange change_;
 };
 

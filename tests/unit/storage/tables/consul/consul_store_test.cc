@@ -6,6 +6,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "storage/tables/consul/consul_records.h"
+#include "storage/tables/shared/table_rules.h"
 #include "tests/unit/storage/mvcc/cluster_commands.h"
 #include "tests/unit/storage/mvcc/store_fixture.h"
 #include "tests/unit/storage/tables/consul/consul_commands.h"

@@ -48,9 +48,9 @@ class OverridesTest : public testing::Test {
   FakeTables tables_;
 };
 
-TEST_F(OverridesTest, OnlyARemovalOnPurposeKeepsAnAgentsServiceRemoved) {
-  const auto register_by_agent = [this](const std::string& address) {
-    RegistryCommand command = RegisterCommand("1", 30, address);
+TEST_F(OverridesTest, AnAgentCanLearnWhyItsServiceWasRemoved) {
+  const auto register_by_agent = [this] {
+    RegistryCommand command = RegisterCommand("1", 30);
     command.mutable_register_()->set_is_of_agent(true);
     internal::CheckRecord& check = *command.mutable_register_()->add_checks();
     check.set_id("page");
@@ -63,26 +63,27 @@ TEST_F(OverridesTest, OnlyARemovalOnPurposeKeepsAnAgentsServiceRemoved) {
     tables_.Begin();
     ExpireInstances({&key, 1}, &tables_);
   };
-  const auto stays_removed = [this] {
+  const auto cause = [this] {
     EXPECT_EQ(Shown().id(), "");
     const std::optional<TableValue> value = tables_.Get(Space::kSystem, RemovedKeyOf(KeyOfInstance("1")));
     internal::RemovedInstanceRecord removed;
-    return value.has_value() && removed.ParseFromString(*value->bytes) && removed.stays_removed();
+    EXPECT_TRUE(!value.has_value() || removed.ParseFromString(*value->bytes));
+    return removed.cause();
   };
   Do(DeregisterCommand("1"));
-  EXPECT_FALSE(stays_removed()) << "it had no agent";
-  register_by_agent("10.0.0.1");
+  EXPECT_EQ(cause(), internal::REMOVAL_CAUSE_OTHER) << "it had no agent";
+  register_by_agent();
   Do(DeregisterCommand("1"));
-  EXPECT_TRUE(stays_removed());
-  register_by_agent("10.0.0.1");
+  EXPECT_EQ(cause(), internal::REMOVAL_CAUSE_OPERATOR);
+  register_by_agent();
   Do(DeregisterCommand("1"), ORIGIN_CONSUL);
-  EXPECT_FALSE(stays_removed());
-  register_by_agent("10.0.0.1");
+  EXPECT_EQ(cause(), internal::REMOVAL_CAUSE_OTHER);
+  register_by_agent();
   expire(CriticalKeyOf(KeyOfInstance("1"), "page"));
-  EXPECT_TRUE(stays_removed());
-  register_by_agent("10.0.0.2");
+  EXPECT_EQ(cause(), internal::REMOVAL_CAUSE_CRITICAL_CHECK);
+  register_by_agent();
   for (int i = 0; i < 2; ++i) expire(KeyOfInstance("1"));
-  EXPECT_FALSE(stays_removed()) << "its host was silent";
+  EXPECT_EQ(cause(), internal::REMOVAL_CAUSE_OTHER) << "its host was silent";
 }
 
 TEST_F(OverridesTest, AnOldDrainOutlastsOnlyEurekasRegistration) {
