@@ -31,7 +31,7 @@ class RunningConsulListener final : public ConsulListener {
         heartbeat_(io_, config_, members_, logins_, log,
                    {.on_node = std::move(on_node),
                     .summary = [this] { return services_.Summary(); },
-                    .on_compared = [this](bool differs) { services_.OnCompared(differs); }}),
+                    .on_confirmed = [this](bool differs) { services_.OnHeartbeat(differs); }}),
         writes_(io_, members_, heartbeat_, config_.listen.port),
         services_(io_, config_, writes_, heartbeat_, logins_, log),
         dns_lookups_(io_, members_, logins_, log),

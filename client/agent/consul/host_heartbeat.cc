@@ -117,7 +117,7 @@ Async<bool> HostHeartbeat::Beat() {
     if (!datacenter.empty()) datacenter_ = datacenter;
     const nlohmann::json differs = FieldInAnswer(answer, "/Differs");
     takes_lists_ = differs.is_boolean() && node_status_.ok();
-    if (takes_lists_) hooks_.on_compared(differs.get<bool>());
+    hooks_.on_confirmed(takes_lists_ && differs.get<bool>());
     co_return true;
   }
   // Without a heartbeat, this route still names the node.

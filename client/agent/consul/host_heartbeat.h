@@ -20,7 +20,7 @@ class HostHeartbeat {
   struct Hooks {
     std::function<void(const std::string&)> on_node;  // as in ConsulListener::Start()
     std::function<std::string()> summary;             // the host's list, for the body
-    std::function<void(bool differs)> on_compared;    // A member has compared that list.
+    std::function<void(bool differs)> on_confirmed;   // true if the cluster differs from that list
   };
 
   // All references are borrowed.

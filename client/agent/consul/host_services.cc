@@ -76,8 +76,8 @@ std::string HostServices::Summary() const {
   return summary.SerializeAsString();
 }
 
-void HostServices::OnCompared(bool differs) {
-  if (!differs) {
+void HostServices::OnHeartbeat(bool differs) {
+  if (!differs && heartbeat_.takes_lists()) {
     arrives_ = false;
     of_services_.clear();
     of_sync_.clear();
@@ -95,9 +95,8 @@ std::string HostServices::problem() const {
 Async<void> HostServices::Run() {
   while (true) {
     while (!std::exchange(is_due_, false)) co_await due_.Wait();
-    if (!heartbeat_.takes_lists()) continue;
     const TurnQueue::Turn turn = co_await repairs_.Take();
-    if (files_are_due_) co_await LoadFiles();
+    if (files_are_due_ && heartbeat_.takes_lists()) co_await LoadFiles();
     co_await Repair();
   }
 }
@@ -141,8 +140,12 @@ Async<HttpAnswer> HostServices::Change(ProgramCall request) {
   const std::string target = request.call.target;
   const ChangeSource source{.login = request.login};
   HttpAnswer answer = OwnConsulAnswer(500, "earlier registrations still wait for the cluster: try again");
-  if (SteadyClock::now() - began < kLongestWaitForTurn)
-    answer = co_await Send(std::move(request.call), source);
+  if (SteadyClock::now() - began < kLongestWaitForTurn) {
+    // They must not overtake a new registration of their ID.
+    std::optional<HttpAnswer> failed = co_await SendRemovals();
+    if (failed.has_value()) answer = *std::move(failed);
+    if (!failed.has_value()) answer = co_await Send(std::move(request.call), source);
+  }
   // A program that ends does not try again, and the host's heartbeat would keep its service forever.
   if (request.kind == ProgramCall::Kind::kDeregistration && MayPassLater(answer)) {
     constexpr int kMostRemovals = 10'000;
@@ -172,24 +175,25 @@ Async<HttpAnswer> HostServices::Report(ProgramCall request, const Program& progr
   co_return answer;
 }
 
-// Returns false if one is left.
-Async<bool> HostServices::SendRemovals() {
+Async<std::optional<HttpAnswer>> HostServices::SendRemovals() {
   while (!list_.removals().empty()) {
     const internal::HostRemoval removal = list_.removals(0);
     ServerCall call = CallWithLogin(removal.target(), removal.login());
     const HttpAnswer answer = co_await Send(std::move(call), {});
-    if (MayPassLater(answer)) co_return false;
+    if (MayPassLater(answer)) co_return answer;
     list_.mutable_removals()->erase(list_.removals().begin());
   }
-  co_return true;
+  co_return std::nullopt;
 }
 
 Async<internal::HostAdvice> HostServices::Sync() {
   const TurnQueue::Turn turn = co_await changes_.Take();
   internal::HostAdvice advice;
   // The member would remove their services without a look at their logins.
-  const bool are_sent = co_await SendRemovals();
-  if (!are_sent) co_return advice;
+  const bool had_removals = !list_.removals().empty();
+  const std::optional<HttpAnswer> failed = co_await SendRemovals();
+  if (had_removals) (co_await Save()).IgnoreError();
+  if (failed.has_value() || !heartbeat_.takes_lists()) co_return advice;
   ServerCall call = heartbeat_.OwnCall("PUT", consul_host::kSyncPath);
   call.time_limit = absl::Seconds(60);
   call.body = Summary();
@@ -335,7 +339,7 @@ Async<HttpAnswer> HostServices::Reload() {
   const TurnQueue::Turn turn = co_await repairs_.Take();
   was_reloaded_ = true;
   const Problems problems = co_await LoadFiles();
-  if (heartbeat_.takes_lists()) co_await Repair();
+  co_await Repair();
   if (problems.empty()) co_return HttpAnswer{.status = 200, .reason = "", .location = "", .body = ""};
   co_return OwnConsulAnswer(500, absl::StrCat("all other files are applied, but not these:\n",
                                               absl::StrJoin(problems, "\n", absl::PairFormatter(": "))));

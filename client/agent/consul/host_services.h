@@ -7,6 +7,7 @@
 #define CAIRN_CLIENT_AGENT_CONSUL_HOST_SERVICES_H_
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "client/agent/consul/fenced_writes.h"
@@ -38,7 +39,7 @@ class HostServices {
 
   // For the hooks of HostHeartbeat.
   std::string Summary() const;
-  void OnCompared(bool differs);
+  void OnHeartbeat(bool differs);
 
   int size() const { return list_.services_size(); }
   // Returns one of the things that are wrong, or "".
@@ -52,7 +53,8 @@ class HostServices {
 
   // These calls need the turn. Send() changes the list by the answer, and adds the stamps that it defines.
   Async<HttpAnswer> Send(ServerCall call, ChangeSource source, internal::HostDefinition* applied = nullptr);
-  Async<bool> SendRemovals();
+  // Returns the error if a deregistration is left.
+  Async<std::optional<HttpAnswer>> SendRemovals();
 
   // These calls take it for each step, so that programs need not wait long.
   Async<void> Repair();

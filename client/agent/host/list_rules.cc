@@ -83,7 +83,9 @@ void ApplyChange(const internal::HostChange& change, const ChangeSource& source,
     const auto present = present_form(listed);
     if (present == change.present().end()) continue;
     listed.set_generation(present->generation());
-    EraseWhere(listed.mutable_checks(), [&present](const HostCheck& check) {
+    EraseWhere(listed.mutable_checks(), [&](const HostCheck& check) {
+      // A repair sends single checks one after another.
+      if (source.is_repair && !check.definition().empty()) return false;
       return std::ranges::count(present->checks(), check.stamp(), &HostCheck::stamp) == 0;
     });
   }

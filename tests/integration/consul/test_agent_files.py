@@ -63,6 +63,18 @@ def test_a_reload_follows_the_folder_and_leaves_the_programs_services(cli, clust
         wait_until(lambda: set(agent.api.get("agent/services")) == {"web", "program"}, WAIT_SECONDS, "the removal")
 
 
+def test_the_scripts_of_a_node_return_with_their_files(cli, cluster, tmp_path):
+    save(tmp_path, "all.json", {"checks": [{"name": name, "args": ["true"], "interval": "1s"} for name in "abc"]})
+    with ConsulAgent(cli, cluster.endpoints, config_dir=tmp_path) as agent:
+        await_checks(agent, a="passing", b="passing", c="passing")
+        agent.api.put("catalog/deregister", {"Node": "127.0.0.1"})
+        agent.restart()
+        await_checks(agent, a="passing", b="passing", c="passing")
+        (tmp_path / "all.json").unlink()
+        agent.api.put("agent/reload")
+        assert checks_of(agent) == {}
+
+
 def test_a_restart_undoes_no_decision_and_a_reload_only_a_removal(cli, cluster, tmp_path):
     save(tmp_path, "all.json", {"services": [{"name": "removed"}, {"name": "drained"}]})
     with ConsulAgent(cli, cluster.endpoints, config_dir=tmp_path) as agent:

@@ -215,6 +215,25 @@ def test_each_service_keeps_its_token_and_no_other_user_can_remove_it(cli, serve
             assert tokens["web"] not in agent.log() + str(agent.report())
 
 
+def test_a_deregistration_is_repeated_in_its_order_also_behind_a_proxy(cli, server):
+    address = next(ADDRESSES)
+    with (
+        AuthCluster(server, 1, flags=[f"--consul-proxies={address}"]) as cluster,
+        ConsulAgent(cli, cluster.endpoints, address=address) as agent,
+    ):
+        for name in ("ended", "restarted"):
+            agent.api.register(name, Address="10.0.0.1")
+        cluster.members[0].kill()
+        for name in ("ended", "restarted"):
+            assert agent.api.ask("PUT", f"agent/service/deregister/{name}").status == 500
+        cluster.start()
+        eventually(lambda: agent.api.register("restarted", Address="10.0.0.1"), None)
+        agent.restart()
+        agent.member_in_use(cluster)
+        agent.api.put("agent/reload")
+        assert set(agent.api.get("agent/services")) == {"restarted"}
+
+
 def test_a_list_that_cannot_be_used_costs_no_service(cli, cluster):
     host = OnHost(cluster)
     with ConsulAgent(cli, cluster.endpoints, address=host.address) as agent:
