@@ -229,7 +229,6 @@ def test_a_deregistration_is_repeated_in_its_order_also_behind_a_proxy(cli, serv
         cluster.start()
         eventually(lambda: agent.api.register("restarted", Address="10.0.0.1"), None)
         agent.restart()
-        agent.member_in_use(cluster)
         agent.api.put("agent/reload")
         assert set(agent.api.get("agent/services")) == {"restarted"}
 
