@@ -64,7 +64,7 @@ def eventually(find, expected):
 
 @contextlib.contextmanager
 def health_page():
-    """Listens only on 127.0.0.1. Its `status` and `location` can be changed, and `check` is a check of it for Consul's API."""
+    """Listens only on 127.0.0.1. Its `status` and `location` can be changed, and `check` is Consul's check of it."""
 
     class Page(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
