@@ -143,8 +143,11 @@ Async<HttpAnswer> HostServices::Change(ProgramCall request) {
   if (SteadyClock::now() - began < kLongestWaitForTurn) {
     // They must not overtake a new registration of their ID.
     std::optional<HttpAnswer> failed = co_await SendRemovals();
-    if (failed.has_value()) answer = *std::move(failed);
-    if (!failed.has_value()) answer = co_await Send(std::move(request.call), source);
+    if (failed.has_value()) {
+      answer = *std::move(failed);
+    } else {
+      answer = co_await Send(std::move(request.call), source);
+    }
   }
   // A program that ends does not try again, and the host's heartbeat would keep its service forever.
   if (request.kind == ProgramCall::Kind::kDeregistration && MayPassLater(answer)) {
@@ -179,7 +182,8 @@ Async<std::optional<HttpAnswer>> HostServices::SendRemovals() {
   while (!list_.removals().empty()) {
     const internal::HostRemoval removal = list_.removals(0);
     ServerCall call = CallWithLogin(removal.target(), removal.login());
-    const HttpAnswer answer = co_await Send(std::move(call), {});
+    const ChangeSource source{.login = removal.login()};
+    const HttpAnswer answer = co_await Send(std::move(call), source);
     if (MayPassLater(answer)) co_return answer;
     list_.mutable_removals()->erase(list_.removals().begin());
   }
@@ -272,8 +276,10 @@ Async<absl::StatusOr<FolderDefinitions>> HostServices::ReadFolder() {
                                         is_needed = config_.needs_config_dir] {
     absl::StatusOr<FolderDefinitions> result =
         folder.empty() ? FolderDefinitions() : ReadDefinitionFiles(folder);
-    if (result.ok()) *found = *std::move(result);
-    return absl::IsNotFound(result.status()) && !is_needed ? absl::OkStatus() : result.status();
+    if (!result.ok())
+      return absl::IsNotFound(result.status()) && !is_needed ? absl::OkStatus() : result.status();
+    *found = *std::move(result);
+    return absl::OkStatus();
   };
   const absl::Status status = co_await folder_disk_.Run(std::move(read));
   if (!status.ok()) co_return status;

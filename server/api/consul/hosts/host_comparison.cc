@@ -93,13 +93,12 @@ class HostComparison {
   }
 
   void CompareUnlisted(const v1::Instance& instance, const AgentMark& mark) {
+    if (mark.owner == owner_) return result_.unknown.push_back(instance);
     const int64_t number = instance.create_revision();
     const bool is_silent = IsBoundToHost(instance) ? instance.expired() : HasExpiredTtl(instance);
     const bool has_runs = std::ranges::any_of(instance.checks(), IsRunByAgent);
     if (IsBoundToHost(instance) && is_silent) was_silent_ = true;
-    if (mark.owner == owner_) {
-      result_.unknown.push_back(instance);
-    } else if (!has_runs && (adopted_.contains(number) || (list_.adopts() && !is_silent))) {
+    if (!has_runs && (adopted_.contains(number) || (list_.adopts() && !is_silent))) {
       result_.advice.add_adopted(number);
       Renew(instance);
     } else if (list_.adopts() && !is_silent && AdoptChecks(instance, instance.checks())) {

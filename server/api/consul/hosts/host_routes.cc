@@ -89,8 +89,9 @@ void HostRoutes::SendHeartbeats(const Caller& caller, std::vector<v1::Heartbeat>
                                 JointResult& result) {
   v1::HeartbeatRequest call;
   for (v1::Heartbeat& heartbeat : heartbeats) {
+    const bool is_last = &heartbeat == &heartbeats.back();
     *call.add_heartbeats() = std::move(heartbeat);
-    if (call.heartbeats_size() < registry_limits::kHeartbeats && &heartbeat != &heartbeats.back()) continue;
+    if (call.heartbeats_size() < registry_limits::kHeartbeats && !is_last) continue;
     options_->registry->Heartbeat(
         caller, std::exchange(call, {}),
         [end = result.Begin()](const absl::StatusOr<v1::HeartbeatResponse>& done) { end(done.status()); });
