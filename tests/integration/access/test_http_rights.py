@@ -377,7 +377,8 @@ def test_a_registration_needs_service_write_also_if_it_changes_nothing(scene):
 
 def test_a_registration_cannot_take_the_ids_of_another_service(scene):
     scene.root.register("victim", ID="taken", Check={"CheckID": "taken-check", "TTL": "1h"})
-    scene.root.ok("PUT", "/v1/agent/check/register", {"Name": "node-check", "TTL": "1h"})
+    # The check must pass. The leader marks the services of a failed node a moment later, which raises their indexes.
+    scene.root.ok("PUT", "/v1/agent/check/register", {"Name": "node-check", "TTL": "1h", "Status": "passing"})
     user = scene.user(write=["taker"])
     assert user.register("taker") == 200
     before = scene.root.get("/v1/agent/services"), scene.root.get("/v1/agent/checks")
