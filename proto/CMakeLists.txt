@@ -31,7 +31,8 @@ endfunction()
 
 # The client library has stubs for these.
 set(services proto/etcd/auth.proto proto/etcd/rpc.proto proto/cairn/v1/access.proto proto/cairn/v1/admin.proto
-    proto/cairn/v1/config.proto proto/cairn/v1/registry.proto proto/cairn/v1/xds.proto proto/cairn/v1/zookeeper.proto)
+    proto/cairn/v1/config.proto proto/cairn/v1/events.proto proto/cairn/v1/registry.proto proto/cairn/v1/xds.proto
+    proto/cairn/v1/zookeeper.proto)
 set(client_messages proto/etcd/authpb.proto proto/etcd/kv.proto ${services})
 file(GLOB internal_messages CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} internal/*.proto)
 list(REMOVE_ITEM internal_messages proto/internal/consul_agent.proto proto/internal/gossip.proto
@@ -43,7 +44,7 @@ set(messages ${client_messages} ${server_messages})
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 
 # Puts, gets, watches and heartbeats use these messages. The others are WARM (cmake/CairnTargets.cmake).
-set(hot_messages "etcd/(kv|rpc)|v1/registry|internal/(auth|command|peer|registry)")
+set(hot_messages "etcd/(kv|rpc)|v1/(events|registry)|internal/(auth|command|journal|peer|registry)")
 
 # cairn_messages_object(NAME INCLUDE|EXCLUDE proto...): compiles the hot messages of a list, or its other messages, as
 # one object of cairn_messages. A user's program links only the client's objects, so it can have its own copy of

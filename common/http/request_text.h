@@ -25,11 +25,12 @@ inline std::string FormEncoded(std::string_view text) {
 
 // Each line of `headers` ends with CRLF. `type` is that of the body, and counts only if there is one.
 inline std::string RequestText(const char* method, const server::CheckUrl& url, std::string headers,
-                               const char* type, const std::string& body) {
+                               const char* type, const std::string& body, bool keeps_open = false) {
   if (!body.empty())
     absl::StrAppend(&headers, "Content-Type: ", type, "\r\nContent-Length: ", body.size(), "\r\n");
   return absl::StrCat(method, " ", url.path.empty() ? "/" : url.path, " HTTP/1.1\r\nHost: ", url.HostHeader(),
-                      "\r\nUser-Agent: cairn\r\nConnection: close\r\n", headers, "\r\n", body);
+                      "\r\nUser-Agent: cairn\r\n", keeps_open ? "" : "Connection: close\r\n", headers, "\r\n",
+                      body);
 }
 
 // Returns a POST of `form`, or a GET without one.

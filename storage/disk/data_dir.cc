@@ -244,6 +244,8 @@ absl::Status DataDir::BeginFirstStart(const Identity& identity) {
   // Nothing was promised to anybody before the marker goes: what an earlier try left may go.
   absl::StatusOr<std::vector<fs::path>> parts = Parts(path());
   if (!parts.ok()) return parts.status();
+  // The journal of an earlier member would take the new events for known ones.
+  parts->emplace_back(path() + "/events");
   for (const fs::path& part : *parts) {
     if (absl::Status status = RemoveAll(part); !status.ok()) return status;
   }

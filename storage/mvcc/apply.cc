@@ -28,7 +28,10 @@ void NameAuthor(const cairn::internal::Command& command, std::span<RevisionEvent
   const Kind kind = command.has_lease_expire() ? Kind::kExpiry
                     : command.actor().member() ? Kind::kMember
                                                : Kind::kClient;
-  const auto author = std::make_shared<const ChangeAuthor>(ChangeAuthor{kind, command.actor().user()});
+  const cairn::internal::CommandSource& source = command.source();
+  const auto author = std::make_shared<const ChangeAuthor>(
+      ChangeAuthor{kind, kind == Kind::kClient ? command.actor().user() : source.user(), source.address(),
+                   source.time_ms(), source.reason()});
   for (RevisionEvents& revision : revisions) revision.author = author;
 }
 
@@ -83,7 +86,8 @@ void StoreImpl::EndTxn(WriteTxn* txn, Outcome* outcome) {
   newest_event_ = {Revision(applied_.revision), txn->changes - 1};
   checkpointer_.CountEvents(txn->changes);
   flusher_.Count(txn->changes);
-  outcome->events.push_back({Revision(applied_.revision), std::move(txn->events), std::move(txn->tail)});
+  outcome->events.push_back({Revision(applied_.revision), std::move(txn->events), std::move(txn->tail),
+                             nullptr, std::move(txn->notes)});
 }
 
 void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* outcome) {
@@ -112,7 +116,7 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
     if (error == ClientError::kOk) error = RunCommand(term, command, body, &txn, &answer, outcome);
   }
   EndTxn(&txn, outcome);
-  if (command.has_lease_expire() || (command.has_registry() && command.has_actor()))
+  if (command.has_lease_expire() || command.has_source() || (table != nullptr && command.has_actor()))
     NameAuthor(command, std::span(outcome->events).subspan(revisions_before));
   const uint64_t history = state_.keys.history_bytes() - history_before;
   if (history != 0 && command.has_actor() && !command.actor().user().empty())
@@ -151,7 +155,7 @@ ClientError StoreImpl::RunCommand(uint64_t term, const Command& command, std::st
           leases_.Find(command.lease_revoke().id()) == nullptr) {
         return ClientError::kLeaseNotFound;
       }
-      RemoveLease(command.lease_revoke().id(), outcome);
+      RemoveLease(command.lease_revoke().id(), /*has_expired=*/false, outcome);
       break;
     case Command::kLeaseExpire:
       ApplyLeaseExpire(term, command.lease_expire(), outcome);
@@ -229,13 +233,21 @@ void StoreImpl::GrantLease(int64_t id, int64_t ttl_s, Outcome* outcome) {
 
 // The lease's keys go in one revision of their own, in the order of the keys; of records of the server's
 // tables the tables' rules decide.
-void StoreImpl::RemoveLease(int64_t id, Outcome* outcome) {
+void StoreImpl::RemoveLease(int64_t id, bool has_expired, Outcome* outcome) {
   const Lease* lease = leases_.Find(id);
   std::vector<const KeyRecord*> records(lease->keys.begin(), lease->keys.end());
   std::sort(records.begin(), records.end(), [](const KeyRecord* a, const KeyRecord* b) {
     return a->space != b->space ? a->space < b->space : a->key() < b->key();
   });
   WriteTxn txn(applied_.revision);
+  if (has_expired && !records.empty() && records.front()->space == Space::kEtcd) {
+    txn.notes.push_back({.type = "expiry.lease",
+                         .name = std::string(records.front()->key()),
+                         .item = IsInternal(LeaseId(id)) ? "" : absl::StrCat(absl::Hex(id, absl::kZeroPad16)),
+                         .cause = absl::StrCat("nobody renewed it for ", lease->granted_ttl_s, " s"),
+                         .count = static_cast<uint64_t>(std::ranges::count_if(
+                             records, [](const KeyRecord* each) { return each->space == Space::kEtcd; }))});
+  }
   auto next = records.begin();
   for (; next != records.end() && (*next)->space == Space::kEtcd; ++next) DeleteKey(*next, &txn);
   if (next != records.end()) ExpireRecords({next, records.end()}, &txn, outcome);
@@ -260,7 +272,7 @@ void StoreImpl::ApplyLeaseExpire(uint64_t term, const cairn::internal::LeaseExpi
                                  Outcome* outcome) {
   if (request.term() != term) return;
   for (int64_t id : request.ids()) {
-    if (leases_.Find(id) != nullptr) RemoveLease(id, outcome);
+    if (leases_.Find(id) != nullptr) RemoveLease(id, /*has_expired=*/true, outcome);
   }
 }
 

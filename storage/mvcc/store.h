@@ -86,10 +86,14 @@ class EventTail {
   std::array<bool, 2> has_ = {};
 };
 
-// Who has changed the registry. It is known only while the change is applied, and is never stored.
+// Who has changed a table. It is known only while the change is applied, and is never stored.
 struct ChangeAuthor {
   enum class Kind : uint8_t { kClient, kMember, kExpiry } kind = Kind::kClient;
   std::string user = {};
+  // As in internal::CommandSource. They are empty below Level::kSafeChoices.
+  std::string address = {};
+  int64_t time_ms = 0;
+  internal::CommandSource::Reason reason = internal::CommandSource::NONE;
 };
 
 // All changes of one revision, in order.
@@ -97,7 +101,8 @@ struct RevisionEvents {
   Revision revision;
   std::vector<Event> events;  // Read them with ForEach(), or the tail is missed.
   std::shared_ptr<const EventTail> tail = nullptr;
-  std::shared_ptr<const ChangeAuthor> author = nullptr;  // null for a client without a login, and for keys
+  std::shared_ptr<const ChangeAuthor> author = nullptr;  // null for keys, and if nothing is known
+  std::vector<ChangeNote> notes = {};
 
   bool HasTail(Space space) const { return tail != nullptr && tail->has(space); }
   // `visit` must copy an event that it keeps. Returns false if the tail cannot be read.

@@ -43,6 +43,7 @@ struct WriteTxn {
   uint32_t changes = 0;
   std::vector<Event> events;
   std::shared_ptr<AppliedTail> tail;
+  std::vector<ChangeNote> notes;
   OperationCounts operations;
   uint64_t checks = 0;  // reads of a Txn before its first operation
   // What its own reads see, and what its answers carry.
@@ -188,7 +189,7 @@ class StoreImpl : public Store {
                               Outcome* outcome);
   void GrantLease(int64_t id, int64_t ttl_s, Outcome* outcome);
   void ForgetLease(int64_t id, Outcome* outcome);
-  void RemoveLease(int64_t id, Outcome* outcome);
+  void RemoveLease(int64_t id, bool has_expired, Outcome* outcome);
   void ApplyLeaseExpire(uint64_t term, const cairn::internal::LeaseExpire& request, Outcome* outcome);
   void ApplyLeaseCheckpoint(uint64_t term, const cairn::internal::LeaseCheckpoint& request, Outcome* outcome);
   void HashEffect(std::string_view bytes);

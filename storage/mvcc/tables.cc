@@ -106,6 +106,8 @@ class StoreImpl::Tables final : public TableTxn {
 
   void EndLease(int64_t id) override { store_->ForgetLease(id, outcome_); }
 
+  void Note(ChangeNote&& note) override { txn_->notes.push_back(std::move(note)); }
+
   void ReportChanges() {
     for (const std::string& key : followed_) FollowerOf(key)->on_changed(key, this);
   }
@@ -142,6 +144,8 @@ void StoreImpl::ExpireRecords(std::span<const KeyRecord* const> records, WriteTx
   const TableRules* rules = RulesOfLeasedKey(records.front()->key());
   CAIRN_CHECK(rules != nullptr) << "a record of an unknown table was attached to a lease";
   Tables tables(this, txn, outcome);
+  if (rules->note_expiry != nullptr)
+    rules->note_expiry(records.front()->key(), records.back()->key(), records.size(), &tables);
   std::vector<std::string> keys;
   for (const KeyRecord* record : records) {
     keys.emplace_back(record->key());

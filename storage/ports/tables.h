@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/ports/change_note.h"
 #include "storage/ports/level.h"
 #include "storage/ports/types.h"
 
@@ -111,6 +112,9 @@ class TableTxn : public TableReader {
   // more.
   virtual int64_t GrantLease(int64_t ttl_s) = 0;
   virtual void EndLease(int64_t id) = 0;
+
+  // Describes the changes of the current revision. The note is dropped if there are none.
+  virtual void Note(ChangeNote&& /*note*/) {}
 };
 
 }  // namespace cairn::storage

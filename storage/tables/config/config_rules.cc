@@ -12,6 +12,7 @@
 #include "storage/tables/config/content.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/limits.h"
+#include "storage/tables/config/notes.h"
 #include "storage/tables/config/protection.h"
 #include "storage/tables/config/publication.h"
 #include "storage/tables/config/rollout_rules.h"
@@ -41,6 +42,7 @@ class DraftEditor {
     existed_ = found.has_value();
     if (found.has_value() && !command_.restart()) record_ = *found;
     SetEditors(command_, found.has_value() ? &*found : nullptr, &record_);
+    SetReview(found.value_or(ConfigDraftRecord()));
     fresh_ = !existed_ || command_.restart();
     if (fresh_) record_.set_base(head_.has_value() ? head_->current() : 0);
     record_.set_author(command_.author());
@@ -89,6 +91,14 @@ class DraftEditor {
   }
 
  private:
+  // An edit asks for a new review, and a rebase does not.
+  void SetReview(const ConfigDraftRecord& former) {
+    record_.clear_rejection();
+    if (command_.is_rebase()) record_.set_comment(former.comment());
+    if (command_.is_rebase() && former.has_rejection()) *record_.mutable_rejection() = former.rejection();
+    if (command_.has_comment()) record_.set_comment(command_.comment());
+  }
+
   void Set(const std::string& key, ConfigDraftItem item) { items_[key] = std::move(item); }
 
   // `clear` is about items: a schema that the draft has set stays.
@@ -160,6 +170,22 @@ ClientError DiscardDraft(const std::string& draft, ConfigTables* tables, ConfigR
   return ClientError::kOk;
 }
 
+ClientError RejectDraft(const internal::ConfigDraftRejection& command, int64_t now_ms, ConfigTables* tables,
+                        ConfigResult* result) {
+  int64_t edited = 0;
+  std::optional<ConfigDraftRecord> draft = tables->Draft(command.draft(), &edited);
+  if (!draft.has_value()) return ClientError::kConfigDraftNotFound;
+  if (command.draft_revision() != 0 && command.draft_revision() != edited)
+    return ClientError::kConfigConflict;
+  v1::DraftRejection& rejection = *draft->mutable_rejection();
+  rejection.set_author(command.author());
+  rejection.set_reason(command.reason());
+  rejection.set_time_ms(now_ms);
+  tables->PutDraft(command.draft(), *draft);
+  *result->mutable_draft() = *std::move(draft);
+  return ClientError::kOk;
+}
+
 ClientError SetRetention(const cairn::v1::ConfigRetention& retention, int64_t now_ms, ConfigTables* tables,
                          ConfigResult* result) {
   std::optional<ConfigHead> head = tables->Head();
@@ -192,6 +218,8 @@ ClientError ApplyConfigChange(const ConfigCommand& command, const std::string& o
       return DraftEditor(command.edit_draft(), command.now_ms(), owner, &tables).Run(out);
     case ConfigCommand::kDiscardDraft:
       return DiscardDraft(command.discard_draft().draft(), &tables, out);
+    case ConfigCommand::kRejectDraft:
+      return RejectDraft(command.reject_draft(), command.now_ms(), &tables, out);
     case ConfigCommand::kPublish:
       return Publish(command.publish(), command.clearance(), command.now_ms(), &tables, out);
     case ConfigCommand::kSetRetention:
@@ -238,11 +266,14 @@ ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, Conf
   if (HasOutdatedClearance(command, tables)) return ClientError::kConfigProtectionsChanged;
   ConfigResult nobody;
   ConfigResult* out = result == nullptr ? &nobody : result;
+  const std::optional<ConfigHead> before = command.publish().abort_rollout() ? tables.Head() : std::nullopt;
   const ClientError error = ApplyConfigChange(command, OwnerFor(user, *txn), tables, out);
-  if (error == ClientError::kOk && command.has_clearance() &&
-      (!out->unchanged() || command.publish().has_guard()))
+  if (error != ClientError::kOk) return error;
+  if (command.has_clearance() && (!out->unchanged() || command.publish().has_guard()))
     RecordClearance(command, *out, &tables);
-  return error;
+  NoteConfigChange(command, *out, before.has_value() && RolloutRuns(*before) ? &before->rollout() : nullptr,
+                   txn);
+  return ClientError::kOk;
 }
 
 // The service checks the new parents of a release, because only the state knows which parents are new.
@@ -253,6 +284,9 @@ void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit) {
     case internal::ConfigCommand::kEditDraft:
     case internal::ConfigCommand::kDiscardDraft:
       return needs(internal::CONFIG_DRAFT);
+    case internal::ConfigCommand::kRejectDraft:
+      needs(internal::CONFIG_DRAFT);
+      return needs(internal::CONFIG_PUBLISH);
     case internal::ConfigCommand::kPublish:
       needs(internal::CONFIG_PUBLISH);
       if (!command.publish().plan().empty() || command.publish().steps() != 0 ||

@@ -133,6 +133,20 @@ void LetGoOfKeys(std::string_view id, const ConsulSession& session, TableTxn* tx
   });
 }
 
+// Call this before a session ends without its client's wish.
+void NoteLostLocks(std::string_view id, const ConsulSession& session, std::string cause, TableTxn* txn) {
+  const std::string prefix = ConsulHeldKey(id, "");
+  txn->VisitKeys(Space::kSystem, prefix, [&](std::string_view first) {
+    txn->Note({.type = "expiry.consul-session",
+               .name = std::string(first.substr(prefix.size())),
+               .item = std::string(id),
+               .user = session.owner(),
+               .cause = std::move(cause),
+               .count = txn->CountKeys(Space::kSystem, prefix)});
+    return false;
+  });
+}
+
 // All but its lease.
 void Remove(std::string_view id, const ConsulSession& session, TableTxn* txn) {
   LetGoOfKeys(id, session, txn);
@@ -227,12 +241,18 @@ void OnInstanceChanged(std::string_view instance_key, TableTxn* txn) {
     CAIRN_CHECK(value.has_value()) << "an instance names a session that is not there";
     const ConsulSession session = ParseSession(*value);
     const auto& instances = session.instances();
-    const bool ends =
-        std::any_of(instances.begin(), instances.end(), [&](const ConsulSessionInstance& instance) {
+    const auto failed =
+        std::find_if(instances.begin(), instances.end(), [&](const ConsulSessionInstance& instance) {
           return KeyOfInstance(instance) == instance_key &&
                  (!record.has_value() || SupportOf(*record, instance) != Support::kStands);
         });
-    if (ends) EndConsulSession(id, txn);
+    if (failed == instances.end()) continue;
+    // The reader of the key may not be allowed to read the service, so the cause does not name it.
+    NoteLostLocks(id, session,
+                  record.has_value() ? "a check that it depends on is critical or gone"
+                                     : "the service or node of its check was removed",
+                  txn);
+    EndConsulSession(id, txn);
   }
 }
 
@@ -250,7 +270,12 @@ void ExpireConsulRecords(std::span<const std::string> keys, TableTxn* txn) {
     CAIRN_CHECK(IsConsulSessionKey(key)) << "a record of an unknown table was attached to a lease";
     const std::optional<TableValue> value = txn->Get(Space::kSystem, key);
     CAIRN_CHECK(value.has_value()) << "a lease holds a session that is not there";
-    Remove(ConsulIdOf(key), ParseSession(*value), txn);
+    const ConsulSession session = ParseSession(*value);
+    NoteLostLocks(ConsulIdOf(key), session,
+                  session.ttl().empty() ? "the agent of its host fell silent"
+                                        : absl::StrCat("nobody renewed it within its TTL of ", session.ttl()),
+                  txn);
+    Remove(ConsulIdOf(key), session, txn);
   }
 }
 

@@ -116,6 +116,8 @@ struct TableRules {
   std::string leased_tables = {};
   // Called with the keys of a lease that has ended. A lease holds keys of one TableRules only.
   void (*expire)(std::span<const std::string> keys, TableTxn* txn) = nullptr;
+  // Called once before expire(), with the lease's first and last key and the number of its keys.
+  void (*note_expiry)(std::string_view first, std::string_view last, size_t keys, TableTxn* txn) = nullptr;
   // Returns the key of the record that the expiry of `key` rewrites, if that can be another and a large one.
   std::string (*rewritten_by_expiry)(std::string_view key) = nullptr;
   // True for the keys whose leases may get more time than was granted. The leader then calls grace_s() with

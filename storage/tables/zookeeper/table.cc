@@ -68,6 +68,19 @@ void GrowthOfTreeCommand(const internal::ZooKeeperCommand& command, GrowthVisito
   }
 }
 
+// The record of a session comes after those of its ephemeral nodes.
+void NoteSessionExpiry(std::string_view first, std::string_view last, size_t keys, TableTxn* txn) {
+  if (!first.starts_with(zookeeper::kNodePrefix) || !last.starts_with(zookeeper::kSessionPrefix)) return;
+  const int64_t id = zookeeper::SessionOfKey(last);
+  const std::optional<zookeeper::StoredSession> session = zookeeper::FindSession(*txn, id);
+  if (!session.has_value()) return;
+  txn->Note({.type = "expiry.zookeeper-session",
+             .name = zookeeper::PathOfNodeKey(first),
+             .item = absl::StrCat("0x", absl::Hex(id)),
+             .cause = absl::StrCat("its client was silent for ", session->record.timeout_ms(), " ms"),
+             .count = keys - 1});
+}
+
 class ParsedZooKeeperCommand final
     : public TableCommandOf<internal::ZooKeeperCommand, &internal::Command::zookeeper> {
  public:
@@ -95,6 +108,7 @@ extern const TableRules kZooKeeperRules = {
     .parse = ParsedZooKeeperCommand::Parse<ParsedZooKeeperCommand>,
     .leased_tables = {zookeeper::kTable},
     .expire = ExpireZooKeeperSession,
+    .note_expiry = NoteSessionExpiry,
     .quotas = {internal::QuotaRecord::ZOOKEEPER, zookeeper::PrefixesBelow},
 };
 
