@@ -11,6 +11,7 @@ import { ClientsPage } from "./pages/config_client_list";
 import { ConfigsPage } from "./pages/configs";
 import { DependenciesPage } from "./pages/dependencies";
 import { DraftPage } from "./pages/draft";
+import { EventsPage } from "./pages/events";
 import { InstancesPage } from "./pages/instances";
 import { KeysPage } from "./pages/keys";
 import { LeasesPage } from "./pages/leases";
@@ -39,6 +40,7 @@ import { Toasts } from "./ui/toast";
 
 const PAGES = new Map<string, FunctionComponent<{ params: Params }>>([
   ["overview", OverviewPage],
+  ["events", EventsPage],
   ["load", LoadPage],
   ["usage", UsagePage],
   ["services", ServicesPage],

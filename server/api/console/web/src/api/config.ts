@@ -45,6 +45,8 @@ export interface Draft {
   revision: string;
   edits: number;
   editors?: string[];
+  comment?: string;
+  rejection?: { author: string; reason: string; timeMs: string };
 }
 
 /** What the protections of a namespace demand of this user's next release. */

@@ -167,6 +167,7 @@ export interface ServiceEvent extends ServiceName {
   state: string;
   cause: string;
   user: string;
+  callerAddress?: string;
   healthy: number;
   instances: number;
 }

@@ -24,6 +24,7 @@ import { Head, Loaded, Section, State, Warning } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 import { COMMENT, configCrumbs, endRollout, SetItemAction } from "./config_parts";
 import { Rebase } from "./draft_rebase";
+import { Review } from "./draft_review";
 import { guardText } from "./guard_text";
 import { demandsText, emergencyField } from "./protection";
 import { parseStep } from "./rollout_steps";
@@ -343,8 +344,9 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
                   empty={diff ? "The draft changes no item." : "Rebase the draft to see its edits."}
                 />
               </Section>
+              <Review info={info} />
               {info.base === current ? (
-                <PublishForm {...target} details={details} current={current} />
+                !info.rejection && <PublishForm {...target} details={details} current={current} />
               ) : (
                 <Rebase key={`${info.revision} ${current}`} {...target} seen={seen} />
               )}

@@ -1,5 +1,6 @@
 // The part of the overview that says what is wrong with services and configurations, and what has just changed.
 import { type ConfigList, type ConfigSummary, config, orderedConfigs, type Release } from "../api/config";
+import { type Trouble, useTroubles } from "../api/events";
 import { ApiError } from "../api/http";
 import { ONCE, useQuery } from "../api/query";
 import { findServices, type ServiceList, type ServiceSummary } from "../api/registry";
@@ -56,15 +57,19 @@ function serviceLabel(summary: ServiceSummary): string {
   return `${namespace === "default" ? "" : `${namespace}/`}${service} (${degraded ? "degraded" : healthyShare(summary)})`;
 }
 
-function servicesRow({ services, counts }: ServiceList): RowProps {
+function servicesRow({ services, counts }: ServiceList, unlisted: Trouble[]): RowProps {
   const unhealthy = counts.failing + counts.partlyHealthy;
+  const dead = unlisted.map(({ name, namespace, service }): [string, string] => [
+    `${namespace === "default" ? service : name} (no instance left)`,
+    href("history", { namespace, service }),
+  ]);
   return {
-    tone: counts.failing ? "critical" : unhealthy ? "warning" : "passing",
+    tone: counts.failing || dead.length ? "critical" : unhealthy ? "warning" : "passing",
     word: "services",
-    text: servicesText(counts),
+    text: servicesText(counts, dead.length),
     link: href("services", unhealthy ? { show: "failing" } : {}),
-    named: services.slice(0, unhealthy).map((each) => [serviceLabel(each), serviceLink(each)]),
-    total: unhealthy,
+    named: dead.concat(services.slice(0, unhealthy).map((each) => [serviceLabel(each), serviceLink(each)])),
+    total: unhealthy + dead.length,
   };
 }
 
@@ -173,8 +178,9 @@ export function Workloads() {
   const newest = useQuery([], () => orderedConfigs("NEWEST_FIRST", page), EVERY_MS).data?.configs ?? [];
   const failure = [services.error, worst.error].find((error) => error && !(error instanceof ApiError && error.refused));
   const xds = useQuery([], () => xdsStatus(XDS_COUNTS), EVERY_MS).data;
+  const unlisted = useTroubles().filter((each) => each.isUnlisted);
   const rows = [
-    ...(services.data?.counts.total ? [servicesRow(services.data)] : []),
+    ...(services.data && services.data.counts.total + unlisted.length ? [servicesRow(services.data, unlisted)] : []),
     ...(worst.data?.counts.total ? configRows(worst.data, newest) : []),
     ...(xds?.rejectingCount ? [xdsRow(xds)] : []),
   ].sort((a, b) => WORST_FIRST.indexOf(a.tone) - WORST_FIRST.indexOf(b.tone));

@@ -1,7 +1,7 @@
 // What the pages show of protections: their demands, the drafts that wait for a review, and emergencies.
 import { config, type Demands, type Description, type Draft, type Release } from "../api/config";
 import { useQuery } from "../api/query";
-import { count, duration, time } from "../format";
+import { count, duration, oneLine, time } from "../format";
 import { href } from "../route";
 import type { Field } from "../ui/action";
 import { Section, State } from "../ui/parts";
@@ -49,6 +49,7 @@ const WAITING_COLUMNS: Column<Draft>[] = [
   },
   { head: "Edits", class: "n s", width: 70, cell: (row) => count(row.edits) },
   { head: "Written by", class: "s", cell: (row) => row.editors?.join(", ") },
+  { head: "Why", class: "two prose s", cell: (row) => oneLine(row.comment ?? "") },
   { head: "Edited", class: "n s", cell: (row) => time(row.timeMs) },
 ];
 

@@ -23,7 +23,7 @@ function eventWord({ kind, state }: ServiceEvent): [Tone, string] {
   const word = lastWord(kind);
   if (word === "changed") return [toneOf(state), lastWord(state)];
   if (word === "released") return ["none", "wait ends"];
-  if (word === "held" || word === "waits") return ["warning", word];
+  if (word === "held" || word === "waits" || word === "flood") return ["warning", word];
   return [word === "removed" ? "lost" : toneOf(state), word];
 }
 
@@ -43,6 +43,7 @@ const EVENT_COLUMNS: Column<EventRow>[] = [
   { head: "Event", cell: (row) => <State tone={eventWord(row)[0]}>{eventWord(row)[1]}</State> },
   { head: "Cause", class: "prose", cell: (row) => row.cause },
   { head: "By", class: "s", width: 80, cell: (row) => row.user },
+  { head: "From", class: "m two l", width: 110, cell: (row) => row.callerAddress },
   { head: "Healthy", class: "n l", cell: (row) => `${count(row.healthy)} of ${count(row.instances)}` },
 ];
 

@@ -1,4 +1,5 @@
 // The list of services.
+import { useTroubles } from "../api/events";
 import { useQuery } from "../api/query";
 import { findServices, registry, type ServiceList, type ServiceName, type ServiceSummary } from "../api/registry";
 import { rightsApply } from "../api/session";
@@ -8,6 +9,7 @@ import { href, offsetOf, type Params } from "../route";
 import { Action } from "../ui/action";
 import { Bar, Choice, Head, Loaded, Search, State, type Tone } from "../ui/parts";
 import { type Column, OffsetPager, PAGE_ROWS, Table } from "../ui/table";
+import { Troubles } from "./events";
 
 export const serviceLink = ({ namespace, service }: ServiceName) => href("service", { namespace, service });
 
@@ -23,7 +25,9 @@ function health({ degraded, healthy, instances }: ServiceSummary): [Tone, string
   return healthy < instances ? ["warning", "partly healthy"] : ["passing", "healthy"];
 }
 
-export function servicesText({ total, failing, partlyHealthy }: ServiceList["counts"]): string {
+/** `unlisted` services have died, and their callers still ask for them. */
+export function servicesText({ partlyHealthy, ...listed }: ServiceList["counts"], unlisted: number): string {
+  const [total, failing] = [listed.total + unlisted, listed.failing + unlisted];
   const services = plural(total, "service");
   if (!failing && !partlyHealthy) return total > 1 ? `All ${services} healthy` : `${services} healthy`;
   if (!failing) return `${count(partlyHealthy)} of ${services} partly healthy`;
@@ -140,6 +144,12 @@ export function ServicesPage({ params }: { params: Params }) {
   const search = params.prefix?.trim();
   const request = { namespace, search, onlyUnhealthy: Boolean(show), offset: offsetOf(), limit: PAGE_ROWS };
   const query = useQuery([request], () => findServices(request));
+  const unlisted = useTroubles().filter(
+    (each) =>
+      each.isUnlisted &&
+      (!namespace || each.namespace === namespace) &&
+      each.service.toLowerCase().includes(search?.toLowerCase() ?? ""),
+  );
   const isFiltered = namespace || search || show || request.offset;
   return (
     <>
@@ -155,12 +165,15 @@ export function ServicesPage({ params }: { params: Params }) {
         </a>
         <RegisterAction namespace={namespace} />
       </Head>
+      <Troubles title="Services that have died while callers want them" troubles={unlisted} />
       <section class="sec">
         <div class="filter">
           <Search param="prefix" label="Name contains" />
           <Search param="namespace" label="Namespace" secondary />
           <Choice param="show" choices={{ "": "All", failing: "Not healthy" }} />
-          {query.data?.counts.total ? <span class="count">{servicesText(query.data.counts)}</span> : null}
+          {query.data?.counts.total ? (
+            <span class="count">{servicesText(query.data.counts, unlisted.length)}</span>
+          ) : null}
         </div>
         <Loaded query={query}>
           {({ services, counts }) => (

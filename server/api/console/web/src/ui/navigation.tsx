@@ -10,6 +10,7 @@ import { Icon, State } from "./parts";
 /** `key` opens the page after g. `below` lists the pages that the entry stands for too. */
 export const MENU = [
   { page: "overview", label: "Overview", key: "o", icon: "cairn" },
+  { page: "events", label: "Events", key: "e" },
   { page: "load", label: "Load", key: "l", below: ["usage"] },
   { page: "services", label: "Services", key: "s", icon: "service", below: ["service", "history"] },
   { page: "instances", label: "Instances", key: "i" },

@@ -1,0 +1,55 @@
+// The words of a review: why the editors want a draft, and why a reviewer has turned it down.
+import { AUTHOR, config, type Draft } from "../api/config";
+import { cairn } from "../command";
+import { time } from "../format";
+import { Action } from "../ui/action";
+import { Section, Warning } from "../ui/parts";
+
+export function Review({ info: { namespace, draft, comment, rejection, revision } }: { info: Draft }) {
+  const actions = (
+    <div class="acts">
+      <Action
+        label={rejection ? "Ask again" : "Give a reason"}
+        look="line"
+        needs={[{ config: "draft", namespace }]}
+        title={`Why should the draft “${draft}” be released?`}
+        fields={{ comment: { label: "Reason", type: "lines", initial: comment, required: true } }}
+        command={(values) => cairn("config draft comment", [namespace, draft], values)}
+        run={async (values) => {
+          await config("edit-draft", { namespace, draft, edit: {}, comment: values.comment, author: AUTHOR });
+          return "The draft has its reason.";
+        }}
+      />
+      {!rejection && (
+        <Action
+          label="Turn down"
+          look="line"
+          needs={[
+            { config: "draft", namespace },
+            { config: "publish", namespace },
+          ]}
+          title={`Turn the draft “${draft}” down`}
+          text="Its editors see your reason. Nobody can publish the draft until its next edit."
+          fields={{ reason: { label: "Reason", type: "lines", required: true } }}
+          command={({ reason }) =>
+            cairn("config draft reject", [namespace, draft], { "draft-revision": revision, comment: reason })
+          }
+          run={async ({ reason }) => {
+            await config("reject-draft", { namespace, draft, reason, draftRevision: revision, author: AUTHOR });
+            return "The draft is turned down.";
+          }}
+        />
+      )}
+    </div>
+  );
+  return (
+    <Section title="Why" aside={actions}>
+      <p class={comment ? undefined : "hint"}>{comment || "Its editors have given no reason."}</p>
+      {rejection && (
+        <Warning>
+          {rejection.author || "A reviewer"} has turned it down at {time(rejection.timeMs)}: {rejection.reason}
+        </Warning>
+      )}
+    </Section>
+  );
+}
