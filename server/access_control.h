@@ -28,6 +28,7 @@ class AccessControl {
   struct Dependencies {
     MemberKernel& kernel;
     MemberQueries& queries;
+    Journal& journal;
     const MemberTls& tls;
     Logger& log;
     std::function<bool()> has_instances;

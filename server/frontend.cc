@@ -136,6 +136,8 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
     : add_metrics_(member.add_metrics),
       strays_(member.strays),
       judge_files_(member.judge_files),
+      journal_({member.loop, member.log, options.opened_dir, member.kernel.cluster_id(),
+                member.kernel.self().value(), WallClockMs}),
       check_targets_(CheckTargetsOf(options)),
       registry_(member.kernel, member.queries,
                 RegistryOptionsOf(options, check_targets_, member, conflict_lines_)),
@@ -147,11 +149,13 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
                       .floor_is_explicit = options.health_floor_is_explicit,
                       .max_expiry_delay = options.max_expiry_delay},
                      {member.kernel, registry_, member.random, check_targets_, prober_}),
-      history_({member.kernel, registry_, *health_checks_.expiries(), member.log, WallClockMs}),
+      history_({member.kernel, registry_, *health_checks_.expiries(), journal_}),
+      recorder_({member.kernel, registry_, config_, journal_, member.log}),
+      troubles_({member.kernel, registry_, config_, journal_}),
       member_names_(member.loop, check_targets_),
       key_fetcher_(member.loop, std::bind_front(&CheckTargets::CheckVerified, &check_targets_),
                    KeyFetcherOptionsOf(options.security)),
-      access_(options, {member.kernel, member.queries, member.tls, member.log,
+      access_(options, {member.kernel, member.queries, journal_, member.tls, member.log,
                         [this] { return registry_.stats().services > 0; }, [this] { listeners_.Recheck(); },
                         std::bind_front(&KeyFetcher::Fetch, &key_fetcher_),
                         ClientSecretsOf(member.secret_keys.keys), member.holds}),
@@ -160,6 +164,8 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
                .registry = registry_,
                .history = history_,
                .config = config_,
+               .journal = journal_,
+               .troubles = troubles_,
                .random = member.random,
                .log = member.log,
                .leader_needs = std::make_shared<LeaderNeeds>(member.kernel, options.election_timeout),
@@ -175,6 +181,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
                .syncs = member.syncs,
                .security = [this] { return access_.State(); },
                .add_metrics = [this](MetricFamilies* out) { AddMetrics(out); },
+               .add_named_metrics = std::bind_front(&Troubles::AddMetrics, &troubles_),
                .add_findings = std::bind_front(&Frontend::AddFindings, this)},
       listeners_({options, member.loop, member.tls.clients(), access_.gate(), member.log}) {
   access_.RegisterServices(context_, listeners_.grpc());
@@ -185,6 +192,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
 }
 
 absl::Status Frontend::Open() {
+  journal_.Load();
   const absl::Status audit = access_.StartAuditLog();
   return audit.ok() ? listeners_.Open() : audit;
 }
@@ -194,8 +202,7 @@ void Frontend::Close(absl::Duration grace, absl::AnyInvocable<void()> done) {
   health_checks_.Stop();
   registry_.Stop();
   config_.Stop();
-  listeners_.Stop(grace,
-                  [this, done = std::move(done)]() mutable { history_.AwaitReaders(std::move(done)); });
+  listeners_.Stop(grace, std::move(done));
 }
 
 void Frontend::AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done) {

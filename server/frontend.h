@@ -15,6 +15,8 @@
 #include "server/services/access/key_fetcher.h"
 #include "server/services/config/metrics/prometheus_client.h"
 #include "server/services/config/service/config_service.h"
+#include "server/services/events/event_recorder.h"
+#include "server/services/events/troubles.h"
 #include "server/services/health/asio_prober.h"
 #include "server/services/health/health_service.h"
 #include "server/services/health/member_names.h"
@@ -57,6 +59,7 @@ class Frontend {
   const std::function<void(MetricFamilies*)> add_metrics_;
   const std::function<std::vector<std::string>()> strays_;
   const std::function<std::optional<v1::Finding>()> judge_files_;
+  Journal journal_;
   LogLimiter conflict_lines_;
   CheckTargets check_targets_;
   RegistryService registry_;
@@ -65,6 +68,8 @@ class Frontend {
   AsioProber prober_;
   HealthService health_checks_;
   ServiceHistory history_;
+  EventRecorder recorder_;
+  Troubles troubles_;
   MemberNames member_names_;
   KeyFetcher key_fetcher_;
   AccessControl access_;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "common/version.h"
 #include "server/core/guard/process_memory.h"
 #include "server/core/node/directory_level.h"
@@ -506,6 +507,7 @@ void Server::MakeNode() {
   options.start = storage_.start;
   options.members = known_members_;
   options.found_cluster = found_cluster_;
+  options.wall_clock_ms = [] { return absl::ToUnixMillis(absl::Now()); };
   options.build = OwnBuild(options_);
   options.finish_upgrades_after = options_.finish_upgrades_after;
   options.max_learners = options_.max_learners;

@@ -58,6 +58,13 @@ struct AnswerLink {
   std::function<bool()> reserve = nullptr;
 };
 
+// The client for whom the member works, and why. Events name it, and no right depends on it.
+struct WorkSource {
+  std::string user = {};
+  std::string address = {};
+  int reason = 0;  // an internal::CommandSource::Reason
+};
+
 // The calls of one connection with the same token or certificate share this object, unless they have `call`.
 struct Login {
   std::string user = {};     // empty without a login
@@ -71,6 +78,7 @@ struct Login {
   std::shared_ptr<const JwtLogin> jwt = nullptr;  // only with LoginKind::kJwt
   AnswerLink link = {};                           // only after Caller::WithHangUpCheck()
   std::string fence = {};                         // as in internal::Command
+  WorkSource source = {};
 };
 
 // The place of one watch or waiting request. It counts for its caller while `holding` lives.
@@ -170,10 +178,18 @@ class Caller {
   // client's turns and reserves.
   Caller OnBehalfOf(const Caller& client) const {
     Caller copy(member_);
-    if (client.usage() != nullptr)
-      copy.login_ = std::make_shared<const Login>(Login{.usage = client.login_->usage});
+    if (client.usage() == nullptr) return copy;
+    const Login& of = *client.login_;
+    copy.login_ = std::make_shared<const Login>(Login{.usage = of.usage, .source = {of.user, of.address}});
     return copy;
   }
+  // For the member's work that follows from a client's earlier change.
+  Caller Because(WorkSource source) const {
+    Caller copy(member_);
+    copy.login_ = std::make_shared<const Login>(Login{.source = std::move(source)});
+    return copy;
+  }
+  const WorkSource* source() const { return login_ == nullptr ? nullptr : &login_->source; }
 
   // Returns the same caller for a call whose work may wait in a queue. `check` runs on the core loop.
   Caller WithHangUpCheck(std::function<bool()> check, AnswerLink link = {}) const {

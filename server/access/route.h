@@ -69,6 +69,10 @@ enum RouteTrait : uint16_t {
   kDescribesMember = 512,
   // The route is open, but its answer depends on the users. A new member's handler refuses it.
   kDescribesLogins = 1024,
+  // The route is open, and shows more to the user of a valid fixed token. It ignores every other token, so
+  // that a wrong one
+  // never costs the rest of the answer.
+  kTakesFixedToken = 2048,
 };
 
 struct RouteRule {

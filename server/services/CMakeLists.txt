@@ -1,8 +1,11 @@
 # Services on top of the store.
 add_subdirectory(access)
+add_subdirectory(journal)
 add_subdirectory(audit)
 add_subdirectory(registry)
 add_subdirectory(config)
 add_subdirectory(listing)
 add_subdirectory(health)
 add_subdirectory(history)
+add_subdirectory(events)
+add_subdirectory(webhook)

@@ -67,6 +67,7 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
   routes.LargeChange("plan-import", Rule::kConfigRead, &Config::PlanImport, max_body_bytes);
   routes.LargeChange("check-item", Rule::kConfigRead, &Config::CheckItem, max_body_bytes);
   routes.LargeChange("edit-draft", Rule::kConfigDraft, &Config::EditDraft, max_body_bytes);
+  routes.Change("reject-draft", Rule::kConfigPublish, &Config::RejectDraft);
   routes.Change("discard-draft", Rule::kConfigDraft, &Config::DiscardDraft);
   routes.Change("rebase-draft", Rule::kConfigDraft, &Config::RebaseDraft);
   routes.LargeChange("publish", Rule::kConfigPublishOrDraft, &Config::Publish, max_body_bytes);

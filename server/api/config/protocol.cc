@@ -25,6 +25,7 @@ std::unique_ptr<Api> StartConfig(const ApiContext& context, Listeners& listeners
                        });
   AddQueuedMethod(server, config, "/cairn.v1.Config/EditDraft", Rule::kConfigDraft, &Config::EditDraft);
   AddMethod(server, config, "/cairn.v1.Config/GetDraft", Rule::kConfigDraft, &Config::GetDraft);
+  AddMethod(server, config, "/cairn.v1.Config/RejectDraft", Rule::kConfigPublish, &Config::RejectDraft);
   AddMethod(server, config, "/cairn.v1.Config/DiscardDraft", Rule::kConfigDraft, &Config::DiscardDraft);
   AddMethod(server, config, "/cairn.v1.Config/RebaseDraft", Rule::kConfigDraft, &Config::RebaseDraft);
   AddQueuedMethod(server, config, "/cairn.v1.Config/Publish", Rule::kConfigPublishOrDraft, &Config::Publish);

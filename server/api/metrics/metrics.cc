@@ -362,20 +362,22 @@ void RegisterMetrics(HttpRouter& router, std::shared_ptr<const MetricsSources> s
     std::optional<ProcessStats> process;
     std::optional<DiskSpace> disk;
   };
-  router.Add("GET", "/metrics", Rule::kOpen, [sources](const HttpRequest&, HttpReply reply) {
-    const auto read = std::make_shared<OffLoop>();
-    sources->kernel->loop().Offload(
-        [read, data_dir = sources->data_dir] {
-          read->process = ReadProcessStats();
-          read->disk = ReadDiskSpace(data_dir);
-        },
-        [read, sources, reply = std::move(reply)]() mutable {
-          HttpResponse response =
-              HttpResponse::Text(200, CollectMetrics(*sources, read->process, read->disk).Text());
-          response.content_type = kContentType;
-          reply(std::move(response));
-        });
-  });
+  router.Add("GET", "/metrics", {Rule::kOpen, kTakesFixedToken},
+             [sources](const HttpRequest&, HttpReply reply) {
+               const auto read = std::make_shared<OffLoop>();
+               sources->kernel->loop().Offload(
+                   [read, data_dir = sources->data_dir] {
+                     read->process = ReadProcessStats();
+                     read->disk = ReadDiskSpace(data_dir);
+                   },
+                   [read, sources, reply = std::move(reply)]() mutable {
+                     MetricFamilies metrics = CollectMetrics(*sources, read->process, read->disk);
+                     if (sources->for_caller != nullptr) sources->for_caller(reply.caller(), &metrics);
+                     HttpResponse response = HttpResponse::Text(200, metrics.Text());
+                     response.content_type = kContentType;
+                     reply(std::move(response));
+                   });
+             });
 }
 
 }  // namespace cairn::server

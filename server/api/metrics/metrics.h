@@ -37,6 +37,7 @@ struct MetricsSources {
   std::function<std::vector<std::pair<std::string, const HttpServer*>>()> http = {};
   // What other parts add.
   std::vector<std::function<void(MetricFamilies*)>> more = {};
+  std::function<void(const Caller&, MetricFamilies*)> for_caller = nullptr;
 };
 
 void RegisterMetrics(HttpRouter& router, std::shared_ptr<const MetricsSources> sources);

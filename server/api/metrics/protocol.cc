@@ -27,7 +27,8 @@ std::unique_ptr<Api> StartMetrics(const ApiContext& context, Listeners& listener
                      .health = RegisterHealth(*client, context.kernel),
                      .data_dir = context.options.opened_dir.path(),
                      .http = [&listeners] { return listeners.HttpServers(); },
-                     .more = {context.add_metrics}});
+                     .more = {context.add_metrics},
+                     .for_caller = context.add_named_metrics});
   for (HttpRouter* router : {registry, own}) RegisterHealth(*router, context.kernel);
   for (HttpRouter* router : {client, registry, own}) RegisterVersion(*router);
   for (HttpRouter* router : {client, own}) RegisterMetrics(*router, sources);

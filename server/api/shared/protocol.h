@@ -24,9 +24,11 @@ class DiagnoseResponse;
 namespace cairn::server {
 
 class Config;
+class Journal;
 class MemberQueries;
 class Registry;
 class ServiceHistory;
+class Troubles;
 class Upgrades;
 class UsageTable;
 class WriteHolds;
@@ -54,6 +56,8 @@ struct ApiContext {
   Registry& registry;
   ServiceHistory& history;
   Config& config;
+  Journal& journal;
+  Troubles& troubles;
   Random& random;
   Logger& log;
   std::shared_ptr<LeaderNeeds> leader_needs;
@@ -71,7 +75,9 @@ struct ApiContext {
   const SyncStats& syncs;
   std::function<SecurityState()> security;
   std::function<void(MetricFamilies*)> add_metrics;  // of the services and of all protocols
-  FindTroubles add_findings;                         // of all protocols
+  std::function<void(const Caller&, MetricFamilies*)>
+      add_named_metrics;      // These depend on the rights of the caller.
+  FindTroubles add_findings;  // of all protocols
 };
 
 // The state of a running protocol. It outlives the protocol's handlers.

@@ -61,6 +61,21 @@ bool MatchesNode(const server::CatalogInstance& stored, const v1::Instance& want
          std::all_of(wanted.metadata().begin(), wanted.metadata().end(), is_shown);
 }
 
+WorkSource SourceOfNodeChanges(const storage::RevisionEvents& revision) {
+  WorkSource source{.reason = internal::CommandSource::NODE_CHANGED};
+  const storage::ChangeAuthor* author = revision.author.get();
+  if (author == nullptr) return source;
+  source.user = author->user;
+  source.address = author->address;
+  revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) {
+    if (!event.is_delete || !event.key.starts_with(kSessionPrefix)) return;
+    source.reason = author->kind == storage::ChangeAuthor::Kind::kExpiry
+                        ? internal::CommandSource::SESSION_EXPIRED
+                        : internal::CommandSource::SESSION_CLOSED;
+  });
+  return source;
+}
+
 }  // namespace
 
 absl::Status CheckServicesPath(const std::string& path) {
@@ -123,14 +138,16 @@ void ServiceMirror::BeginTerm() {
 void ServiceMirror::OnApplied(std::span<const storage::RevisionEvents> revisions) {
   if (work_ == nullptr || followed_.empty()) return;
   for (const storage::RevisionEvents& revision : revisions) {
-    revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) { OnChange(event); });
+    const WorkSource source = SourceOfNodeChanges(revision);
+    revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) { OnChange(event, source); });
   }
   Schedule();
 }
 
-void ServiceMirror::OnChange(const storage::Event& event) {
+void ServiceMirror::OnChange(const storage::Event& event, const WorkSource& source) {
   if (std::optional<Name> name = NameOfKey(event.key)) {
     if (work_->due.size() < kMaxDueNames) {
+      if (event.key.starts_with(kNodePrefix)) work_->sources[*name] = source;
       work_->due.insert(*std::move(name));
     } else {
       work_->wants_scan = true;
@@ -175,13 +192,13 @@ void ServiceMirror::Step() {
     taken.swap(work_->due);
     ScanSlice();
   }
-  Batch batch;
-  for (auto name = taken.begin();
-       name != taken.end() && batch.names < kNamesPerStep && batch.bytes < kBytesPerStep; ++batch.names) {
-    name = Compare(*name, &batch) ? taken.erase(name) : std::next(name);
+  size_t names = 0, bytes = 0;
+  for (auto name = taken.begin(); name != taken.end() && names < kNamesPerStep && bytes < kBytesPerStep;
+       ++names) {
+    const bool is_compared = Compare(*name, &bytes);
+    if (is_compared) work_->sources.erase(*name);
+    name = is_compared ? taken.erase(name) : std::next(name);
   }
-  if (batch.removals.instances_size() != 0) Deregister(std::move(batch.removals));
-  if (batch.registrations.instances_size() != 0) Register(std::move(batch.registrations));
   OnAwaited();
 }
 
@@ -211,7 +228,7 @@ void ServiceMirror::ScanSlice() {
   kernel_.ReadTables(member_, scan, /*wake=*/nullptr).IgnoreError();
 }
 
-bool ServiceMirror::Compare(const Name& name, Batch* batch) {
+bool ServiceMirror::Compare(const Name& name, size_t* bytes) {
   const server::CatalogInstancePtr stored =
       registry_.FindInstance(server::kDefaultNamespace, name.service, name.id);
   const std::string_view source = stored == nullptr ? std::string_view() : SourceNodeOf(stored->shown);
@@ -225,7 +242,7 @@ bool ServiceMirror::Compare(const Name& name, Batch* batch) {
       path_.empty() ? std::string(source) : ChildOf(ChildOf(path_, name.service), name.id);
   absl::StatusOr<v1::Instance> wanted;
   const absl::Status read = kernel_.ReadTables(
-      member_, [&](storage::TableReader& tables) { wanted = ReadServiceNode(tables, path, &batch->bytes); },
+      member_, [&](storage::TableReader& tables) { wanted = ReadServiceNode(tables, path, bytes); },
       work_->lifetime.Guard([this] { OnAwaited(); }));
   if (absl::IsUnavailable(read)) {
     ++work_->awaited;
@@ -243,51 +260,52 @@ bool ServiceMirror::Compare(const Name& name, Batch* batch) {
     Warn("a ZooKeeper node is not mirrored", path, std::string(wanted.status().message()));
   }
   if (!wanted.ok() && !source.empty()) {
-    v1::InstanceId* removal = batch->removals.add_instances();
-    removal->set_service(name.service);
-    removal->set_id(name.id);
-    removal->set_generation(stored->shown.generation());
+    Deregister(name, stored->shown.generation());
   } else if (wanted.ok() && !path_.empty() && (stored == nullptr || !MatchesNode(*stored, *wanted))) {
     wanted->set_generation(stored == nullptr ? 0 : stored->shown.generation());
-    *batch->registrations.add_instances() = *std::move(wanted);
+    Register(name, *std::move(wanted));
   }
   return true;
 }
 
-void ServiceMirror::Register(v1::RegisterRequest request) {
-  std::vector<Name> names;
-  for (const v1::Instance& instance : request.instances())
-    names.push_back({instance.service(), instance.id()});
-  auto done = [this, names = std::move(names)](const absl::StatusOr<v1::RegisterResponse>& response) {
-    for (size_t i = 0; i < names.size(); ++i) {
-      absl::Status status = response.status();
-      if (status.ok()) {
-        const v1::RegisterResult& result = response->results(static_cast<int>(i));
-        status = absl::Status(static_cast<absl::StatusCode>(result.code()), result.error());
-      }
-      if (status.ok()) ++changes_;
-      if (!status.ok()) OnFailure(names[i], status);
-    }
-    OnAwaited();
-  };
-  request.set_if_unchanged(true);
-  ++work_->awaited;
-  registry_.Register(member_, std::move(request), work_->lifetime.Guard(std::move(done)));
+Caller ServiceMirror::CallerFor(const Name& name) const {
+  const auto known = work_->sources.find(name);
+  return member_.Because(known != work_->sources.end()
+                             ? known->second
+                             : WorkSource{.reason = internal::CommandSource::NODE_CHANGED});
 }
 
-void ServiceMirror::Deregister(v1::DeregisterRequest request) {
-  // An instance that was not found has changed meanwhile, and that change causes another comparison.
-  auto done = [this, request](const absl::StatusOr<v1::DeregisterResponse>& response) {
-    if (response.ok()) {
-      changes_ += static_cast<uint64_t>(request.instances_size() - response->not_found_size());
-    } else {
-      for (const v1::InstanceId& one : request.instances())
-        OnFailure({one.service(), one.id()}, response.status());
-    }
+void ServiceMirror::Register(const Name& name, v1::Instance instance) {
+  v1::RegisterRequest request;
+  *request.add_instances() = std::move(instance);
+  request.set_if_unchanged(true);
+  auto done = [this, name](const absl::StatusOr<v1::RegisterResponse>& response) {
+    absl::Status status = response.status();
+    if (status.ok())
+      status = absl::Status(static_cast<absl::StatusCode>(response->results(0).code()),
+                            response->results(0).error());
+    if (status.ok()) ++changes_;
+    if (!status.ok()) OnFailure(name, status);
     OnAwaited();
   };
   ++work_->awaited;
-  registry_.Deregister(member_, std::move(request), work_->lifetime.Guard(std::move(done)));
+  registry_.Register(CallerFor(name), std::move(request), work_->lifetime.Guard(std::move(done)));
+}
+
+void ServiceMirror::Deregister(const Name& name, int64_t generation) {
+  v1::DeregisterRequest request;
+  v1::InstanceId& removal = *request.add_instances();
+  removal.set_service(name.service);
+  removal.set_id(name.id);
+  removal.set_generation(generation);
+  // An instance that was not found has changed meanwhile, and that change causes another comparison.
+  auto done = [this, name](const absl::StatusOr<v1::DeregisterResponse>& response) {
+    if (response.ok() && response->not_found().empty()) ++changes_;
+    if (!response.ok()) OnFailure(name, response.status());
+    OnAwaited();
+  };
+  ++work_->awaited;
+  registry_.Deregister(CallerFor(name), std::move(request), work_->lifetime.Guard(std::move(done)));
 }
 
 void ServiceMirror::OnFailure(const Name& name, const absl::Status& status) {

@@ -16,6 +16,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -59,19 +60,13 @@ class ServiceMirror final : private server::SystemListener {
     std::string id;
     auto operator<=>(const Name&) const = default;
   };
-  // The work of one iteration of the loop.
-  struct Batch {
-    size_t names = 0;
-    size_t bytes = 0;
-    v1::RegisterRequest registrations;
-    v1::DeregisterRequest removals;
-  };
   // The state of one term in which this member leads.
   struct Work {
     raft::Term term;
     std::set<Name> due;
-    std::set<Name> taken;   // All of these come before the next of `due`, so no name starves.
-    std::set<Name> failed;  // These wait for the next tick.
+    std::set<Name> taken;                // All of these come before the next of `due`, so no name starves.
+    std::set<Name> failed;               // These wait for the next tick.
+    std::map<Name, WorkSource> sources;  // who has last changed the nodes of some of these names
     bool wants_scan = true;
     std::optional<std::string> scan_from;  // the next key of the running scan
     int awaited = 0;                       // callbacks that must come before the next step
@@ -86,7 +81,7 @@ class ServiceMirror final : private server::SystemListener {
   bool Leads() const;
   void Tick();
   void BeginTerm();
-  void OnChange(const storage::Event& event);
+  void OnChange(const storage::Event& event, const WorkSource& source);
   // Returns nothing unless the key belongs to an instance, or to a node two levels below the followed path.
   std::optional<Name> NameOfKey(std::string_view key) const;
   void Schedule();
@@ -94,9 +89,10 @@ class ServiceMirror final : private server::SystemListener {
   void Step();
   void ScanSlice();
   // Returns false if a value must first be loaded.
-  bool Compare(const Name& name, Batch* batch);
-  void Register(v1::RegisterRequest request);
-  void Deregister(v1::DeregisterRequest request);
+  bool Compare(const Name& name, size_t* bytes);
+  Caller CallerFor(const Name& name) const;
+  void Register(const Name& name, v1::Instance instance);
+  void Deregister(const Name& name, int64_t generation);
   void OnFailure(const Name& name, const absl::Status& status);
   void Warn(std::string_view message, std::string_view path, std::string_view reason);
 

@@ -31,6 +31,7 @@ struct AuditEntry {
   ClientError result = ClientError::kOk;
   bool is_refusal = false;  // Strangers can cause any number of these entries.
   int64_t revision = 0;     // 0: the store's current revision
+  bool is_routine = false;  // Only the scopes beyond kSecurity have this entry.
 };
 
 class Audit {
@@ -42,10 +43,12 @@ class Audit {
     sink_ = std::move(sink);
   }
 
+  static bool IsRoutine(const internal::Command& command) {
+    return !command.has_auth() && !command.has_alarm_change();
+  }
   bool Covers(AuditScope scope) const { return scope_ >= scope; }
   bool Covers(const Caller& caller, const internal::Command& command) const {
-    if (!command.has_auth() && !command.has_alarm_change())
-      return Covers(AuditScope::kWrites) && !caller.is_member();
+    if (IsRoutine(command)) return Covers(AuditScope::kWrites) && !caller.is_member();
     return Covers(AuditScope::kSecurity) && !command.auth().has_add_token();
   }
 

@@ -38,15 +38,18 @@ enum class QueryKind : uint32_t {
   kUsage = 15,           // a cairn.v1.ListUsageRequest; the response of that member alone
   kRunningMembers = 16,  // nothing; from a leader, the decimal ids that it hears, each followed by a space
   kConfigHasInstance =
-      17,                // from b733c23: a cairn.v1.Rollout; "1" if a client has an instance of its service
-  kMostHistory = 18,     // nothing; while room is short, the two decimal numbers of a storage::HistorySize
-  kRunCheck = 19,        // an internal.RemoteRun; "1" if kCheckResult will follow
-  kCheckResult = 20,     // an internal.RemoteRun; nothing
-  kConfigCounts = 21,    // a planned cairn.v1.Rollout; an internal.ConfigTotals, from b733c23 only `fetchers`
-  kWriteHold = 22,       // nothing; a cairn.v1.Finding while the member holds its writes, or else nothing
-  kFetchHistory = 23,    // an internal.HistoryPlace; an internal.HistoryPart
-  kShareWaits = 24,      // an internal.HistoryPart from a leader; nothing
-  kInstanceTimers = 25,  // an internal.InstanceKey; from a leader, "1" and an internal.InstanceTimers
+      17,              // from b733c23: a cairn.v1.Rollout; "1" if a client has an instance of its service
+  kMostHistory = 18,   // nothing; while room is short, the two decimal numbers of a storage::HistorySize
+  kRunCheck = 19,      // an internal.RemoteRun; "1" if kCheckResult will follow
+  kCheckResult = 20,   // an internal.RemoteRun; nothing
+  kConfigCounts = 21,  // a planned cairn.v1.Rollout; an internal.ConfigTotals, from b733c23 only `fetchers`
+  kWriteHold = 22,     // nothing; a cairn.v1.Finding while the member holds its writes, or else nothing
+  // The release b733c23 uses 23 and 24.
+  kInstanceTimers = 25,    // an internal.InstanceKey; from a leader, "1" and an internal.InstanceTimers
+  kFetchEvents = 26,       // an internal.JournalCursor.Mark; an internal.JournalPart
+  kHasNewEvents = 27,      // the internal.JournalCursor.Mark of the asker's own events; nothing
+  kReceiverProgress = 28,  // an internal.ReceiverProgress; the same of that member
+  kWantedServices = 29,    // an internal.WantedServices; nothing
 };
 
 class MemberQueries {

@@ -59,8 +59,10 @@ Visible Rights::VisibleTo(const Caller& caller, internal::Right right) {
   Visible visible = CurrentlyVisible(caller);
   if (CallRights* call = caller.call_rights()) call->lists.insert_or_assign(right, visible);
   if (audit_.Covers(AuditScope::kReads) && !caller.is_member()) {
-    audit_.Record({caller, "list by " + storage::DescribeNeed(
-                                            {.kind = storage::Need::Kind::kAnyGrant, .right = right})});
+    audit_.Record({.caller = caller,
+                   .target = "list by " +
+                             storage::DescribeNeed({.kind = storage::Need::Kind::kAnyGrant, .right = right}),
+                   .is_routine = true});
   }
   TrackAnonymous(caller, &visible);
   return visible;
@@ -145,7 +147,8 @@ void Rights::NoteReads(const Caller& caller, storage::NeedSource needs) {
     has_new_read |=
         call == nullptr || call->reads.size() >= kMaxKeptReads || call->reads.emplace(need).second;
   });
-  if (audits && has_new_read) audit_.Record({caller, storage::DescribeNeeds(needs)});
+  if (audits && has_new_read)
+    audit_.Record({.caller = caller, .target = storage::DescribeNeeds(needs), .is_routine = true});
 }
 
 }  // namespace cairn::server

@@ -42,6 +42,11 @@ class ScopeWaits {
   // Calls each `wake` before it returns.
   void WakeAllNow();
 
+  // True if somebody waits for exactly this prefix.
+  bool HasPrefix(storage::Space space, std::string_view prefix) const {
+    return prefix_[static_cast<size_t>(space)].contains(prefix);
+  }
+
   size_t size() const { return waits_.size(); }
   uint64_t woken() const { return woken_; }
 

@@ -96,7 +96,7 @@ void TableFeed::OnApplied(std::span<const RevisionEvents> events) {
   if (events.empty()) return;
   if (ready_) return Apply(events);
   for (const RevisionEvents& revision : events) {
-    RevisionEvents kept{.revision = revision.revision, .events = {}};
+    RevisionEvents kept{.revision = revision.revision, .events = {}, .author = revision.author};
     revision.ForEach(storage::Space::kSystem, [&](const storage::Event& event) {
       if (IsOurs(event)) kept.events.push_back(event);
     });

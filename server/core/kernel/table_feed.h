@@ -59,7 +59,7 @@ class TableFeed final : private SystemListener {
   storage::Revision revision() const { return owner_.revision(); }
   // Whether the view is whole.
   bool ready() const { return ready_; }
-  // Valid during Owner::OnChanged(), once the view is whole. May be null, as RevisionEvents::author.
+  // Valid during Owner::OnChanged(). May be null, as RevisionEvents::author.
   const storage::ChangeAuthor* author() const { return author_; }
 
  private:

@@ -95,8 +95,10 @@ ClientError CommandQueue::Refusal(Write& write) {
   const bool is_full =
       proposals_.waiting() >= options_.max_waiting || proposals_.queued_bytes() >= kMaxQueuedBytes;
   if (is_full && !proposals_.has_held()) return kTooManyRequests;
+  AddSource(write.caller, command);
   write.bytes = Serialize(write.caller, command);
-  // The actor does not count, so that a login never makes a request too large.
+  command.clear_source();
+  // The actor and the source do not count, so that neither a login nor an address makes a request too large.
   if (write.bytes.size() > options_.max_request_bytes && command.ByteSizeLong() > options_.max_request_bytes)
     return kRequestTooLarge;
   return CanBeRead(command, write.bytes) ? kOk : kNotUtf8;
@@ -123,6 +125,20 @@ bool CommandQueue::GateAllows(const internal::Command& command) const {
   const bool repairs =
       command.has_member_change() || command.has_member_attributes() || command.auth().has_add_token();
   return command.has_alarm_change() || (repairs && gate_ == Gate::kWritesStopped);
+}
+
+void CommandQueue::AddSource(const Caller& caller, internal::Command& command) const {
+  const bool causes_events =
+      command.has_registry() || command.has_config() || command.has_zookeeper() || command.has_lease_expire();
+  if (!causes_events || store().level() < storage::Level::kSafeChoices) return;
+  internal::CommandSource& source = *command.mutable_source();
+  if (options_.wall_clock_ms != nullptr) source.set_time_ms(options_.wall_clock_ms());
+  if (!caller.is_member()) return source.set_address(std::string(caller.address()));
+  if (const WorkSource* client = caller.source()) {
+    source.set_user(client->user);
+    source.set_address(client->address);
+    source.set_reason(static_cast<internal::CommandSource::Reason>(client->reason));
+  }
 }
 
 std::string CommandQueue::Serialize(const Caller& caller, internal::Command& command) {
@@ -168,6 +184,7 @@ void CommandQueue::Add(Write&& write, Kernel::Done& done) {
 bool CommandQueue::AppendNow(internal::Command command) {
   if (log_writer_.directory_level() < options_.floor_level) return false;
   command.mutable_actor()->set_member(true);
+  AddSource(Caller::Anonymous(), command);
   internal::CommandBatch batch;
   *batch.add_commands() = std::move(command);
   return raft_.Propose({std::make_shared<const std::string>(batch.SerializeAsString())}) ==

@@ -84,6 +84,7 @@ class CommandQueue : NodePart {
     storage::Result result;
   };
 
+  void AddSource(const Caller& caller, internal::Command& command) const;
   std::string Serialize(const Caller& caller, internal::Command& command);
   ClientError Refusal(Write& write);
   ClientError RefusalOfForwarded(raft::Term term, const std::string& batch) const;

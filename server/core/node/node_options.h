@@ -3,6 +3,7 @@
 #define CAIRN_SERVER_CORE_NODE_NODE_OPTIONS_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,9 @@ struct NodeOptions {
   std::vector<MemberInfo> members;
   // If true, a member with an empty log founds a cluster with `members`. Otherwise it waits for a leader.
   bool found_cluster = false;
+
+  // Milliseconds since 1970, for the events of this member's commands. Without it, they have no time.
+  std::function<int64_t()> wall_clock_ms;
 
   Build build;
   // This member serves nothing below that level. Only simulated builds have another floor.

@@ -162,13 +162,14 @@ void WriteChecks::AuditResult(const Write& write, Kernel::Done& done) {
   const bool is_audited = rights_.audit().Covers(caller, command) && !changes_nothing;
   if (!is_audited && caller.call_rights() == nullptr) return;
   done = [this, caller = write.caller, is_audited, is_auth = command.has_auth(),
-          target = is_audited ? Audit::TargetOf(command, table) : "",
+          is_routine = Audit::IsRoutine(command), target = is_audited ? Audit::TargetOf(command, table) : "",
           done = std::move(done)](storage::Result&& result) mutable {
     // A change of users can fail with the same errors as a refusal.
     if (storage::IsRefusal(result.error) && !is_auth) {
       rights_.Refuse(caller, {result.error}, target);
     } else if (is_audited) {
-      rights_.audit().Record({caller, target, result.error, /*is_refusal=*/false, result.revision.value()});
+      rights_.audit().Record(
+          {caller, target, result.error, /*is_refusal=*/false, result.revision.value(), is_routine});
     }
     done(std::move(result));
   };

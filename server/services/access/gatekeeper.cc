@@ -71,10 +71,13 @@ ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_vi
   if (kernel_.IsNew() && NeedsCaughtUpMember(route)) return RefuseIfNew(kernel_);
   const bool prepared = attempt == Attempt::kFinal;
   // etcd's clients send their expired token along when they log in again.
-  if (route.rule == Rule::kOpen) token = {};
+  if (route.rule == Rule::kOpen &&
+      !(route.Has(kTakesFixedToken) && IsFixedToken(Secret(WithoutBearer(token)))))
+    token = {};
   if (origin.valid_in != version() || origin.token != token ||
       (origin.login->jwt != nullptr && jwts_.HasExpired(*origin.login->jwt))) {
-    const ClientError error = Identify(origin, route, token, prepared);
+    ClientError error = Identify(origin, route, token, prepared);
+    if (error != ClientError::kOk && route.rule == Rule::kOpen) error = Identify(origin, route, {}, prepared);
     if (error != ClientError::kOk) {
       std::shared_ptr<Usage> usage = usage_.Of({}, origin.address);
       if (!prepared) {
@@ -216,7 +219,9 @@ ClientError Gatekeeper::ReadToken(std::string_view token, const Route& route, bo
   token_uses_.Remember(login->fixed_token, login->user);
   if (!token_ends_.Admit(login->fixed_token, *record)) return ClientError::kInvalidAuthToken;
   if (rights_.audit().Covers(AuditScope::kWrites) && token_uses_.IsNewToAudit(*login, kernel_.loop().Now()))
-    rights_.audit().Record({CallerWith(*login, route), "log in by " + TokenUses::NameOf(login->fixed_token)});
+    rights_.audit().Record({.caller = CallerWith(*login, route),
+                            .target = "log in by " + TokenUses::NameOf(login->fixed_token),
+                            .is_routine = true});
   return ClientError::kOk;
 }
 

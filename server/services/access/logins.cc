@@ -245,8 +245,11 @@ void Logins::Finish(Attempt& attempt, ClientError error, const Secret& token) {
     const Caller& caller = attempt.request.caller;
     const Login login{
         .user = attempt.request.user, .address = std::string(caller.address()), .kind = LoginKind::kPassword};
-    audit.Record({Caller(std::make_shared<const Login>(login), caller.route()), "log in", error,
-                  error != ClientError::kOk});
+    audit.Record({.caller = Caller(std::make_shared<const Login>(login), caller.route()),
+                  .target = "log in",
+                  .result = error,
+                  .is_refusal = error != ClientError::kOk,
+                  .is_routine = error == ClientError::kOk});
   }
   attempt.request.done(error, token);
 }

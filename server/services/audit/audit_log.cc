@@ -36,8 +36,12 @@ void AppendAuditField(std::string_view name, std::string_view text, std::string*
 
 }  // namespace
 
-AuditLog::AuditLog(MemberKernel& kernel, Logger& log, Options options)
-    : kernel_(kernel), log_(log), options_(std::move(options)), complete_since_(absl::Now()) {}
+AuditLog::AuditLog(MemberKernel& kernel, Journal& journal, Logger& log, Options options)
+    : kernel_(kernel), journal_(journal), log_(log), options_(std::move(options)) {
+  journal_.AddListener([this](const JournalRecord& record, const v1::Event& event) {
+    if (event.has_audit() && record.source() == kernel_.self().value()) Remember(event.audit());
+  });
+}
 
 AuditLog::~AuditLog() { kernel_.rights().audit().SetSink(AuditScope::kNothing, nullptr); }
 
@@ -63,6 +67,7 @@ void AuditLog::Record(const AuditEntry& entry) {
   ++events_;
   LogLimiter& limiter = entry.result == ClientError::kAuthFailed ? failed_logins_ : refusals_;
   const bool is_within_limit = !entry.is_refusal || limiter.Allow(kernel_.loop().Now());
+  if (!is_within_limit) CountFlood();
   if (file_ == nullptr && !is_within_limit) {
     ++left_out_of_log_;
     return;
@@ -70,10 +75,37 @@ void AuditLog::Record(const AuditEntry& entry) {
   v1::AuditEvent event = EventOf(entry);
   file_ == nullptr ? WriteToLog(event) : WriteToFile(event);
   if (!is_within_limit) return;
-  recent_.push_front(std::move(event));
+  if (entry.is_routine) return Remember(event);
+  v1::Event recorded;
+  recorded.set_type(entry.is_refusal ? "audit.refusal" : "audit.call");
+  recorded.set_automatic(entry.caller.is_member());
+  *recorded.mutable_audit() = std::move(event);
+  journal_.AddOwn(entry.is_refusal ? JournalRecord::REFUSALS : JournalRecord::AUDIT, recorded);
+}
+
+// The journal loads one lane after the other, so events do not always come in the order of time.
+void AuditLog::Remember(const v1::AuditEvent& event) {
+  recent_.insert(std::ranges::lower_bound(recent_, event.unix_ms(), std::greater(), &v1::AuditEvent::unix_ms),
+                 event);
   if (recent_.size() <= kMaxRecent) return;
-  complete_since_ = absl::FromUnixMillis(recent_.back().unix_ms());
+  forgotten_until_ = std::max(forgotten_until_, absl::FromUnixMillis(recent_.back().unix_ms()));
   recent_.pop_back();
+}
+
+absl::Time AuditLog::complete_since() const {
+  return std::max(forgotten_until_, absl::FromUnixMillis(journal_.CompleteSinceMs(JournalRecord::AUDIT)));
+}
+
+void AuditLog::CountFlood() {
+  if (flood_++ > 0) return;
+  flood_timer_ = kernel_.loop().After(absl::Seconds(10), [this] {
+    v1::Event sum;
+    sum.set_type("audit.flood");
+    sum.set_automatic(true);
+    sum.set_item(options_.member_name);
+    sum.set_count(std::exchange(flood_, 0));
+    journal_.AddOwn(JournalRecord::REFUSALS, sum);
+  });
 }
 
 v1::AuditEvent AuditLog::EventOf(const AuditEntry& entry) const {

@@ -1,5 +1,5 @@
-// Writes the kernel's audit entries to the member's log or to a file, and keeps the most recent ones in
-// memory.
+// Writes the kernel's audit entries to the member's log or to a file, and to the journal. Only the file and
+// the list of recent events get ordinary reads and writes, which can be very many.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_SERVICES_AUDIT_AUDIT_LOG_H_
@@ -16,6 +16,7 @@
 #include "proto/cairn/v1/access.pb.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/services/audit/audit_file.h"
+#include "server/services/journal/journal.h"
 #include "server/telemetry/families.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/log_limiter.h"
@@ -32,7 +33,7 @@ class AuditLog {
     std::string file;  // empty: the member's log
   };
 
-  AuditLog(MemberKernel& kernel, Logger& log, Options options);
+  AuditLog(MemberKernel& kernel, Journal& journal, Logger& log, Options options);
   ~AuditLog();
   AuditLog(const AuditLog&) = delete;
   AuditLog& operator=(const AuditLog&) = delete;
@@ -43,17 +44,20 @@ class AuditLog {
   // The newest event comes first.
   const std::deque<v1::AuditEvent>& recent() const { return recent_; }
   // No event since this time has left recent().
-  absl::Time complete_since() const { return complete_since_; }
+  absl::Time complete_since() const;
 
   void AddMetrics(MetricFamilies* out) const;
 
  private:
   void Record(const AuditEntry& entry);
+  void Remember(const v1::AuditEvent& event);
+  void CountFlood();
   v1::AuditEvent EventOf(const AuditEntry& entry) const;
   void WriteToLog(const v1::AuditEvent& event);
   void WriteToFile(const v1::AuditEvent& event);
 
   MemberKernel& kernel_;
+  Journal& journal_;
   Logger& log_;
   const Options options_;
   std::unique_ptr<AuditFile> file_;
@@ -61,7 +65,9 @@ class AuditLog {
   LogLimiter refusals_;
   LogLimiter failed_logins_;
   std::deque<v1::AuditEvent> recent_;
-  absl::Time complete_since_;
+  absl::Time forgotten_until_ = absl::UnixEpoch();
+  uint64_t flood_ = 0;  // refusals beyond the limits that the journal has not counted yet
+  std::unique_ptr<Timer> flood_timer_;
   uint64_t events_ = 0;
   uint64_t left_out_of_log_ = 0;
   absl::Duration warned_at_ = -absl::InfiniteDuration();

@@ -55,6 +55,12 @@ struct ConfigNamespace {
   // Clients see it. Of a deleted one the numbers go on, and nothing else.
   bool exists() const { return has_head && (!storage::IsTombstone(head) || !drafts.empty()); }
   bool rolling_out() const { return head.rollout().state() == cairn::v1::ROLLOUT_STATE_RUNNING; }
+  // True if its rollout should advance by itself, is not paused, and cannot advance at present.
+  bool RolloutWaits() const {
+    const cairn::v1::RolloutWait wait = RolloutProgress().wait();
+    return rolling_out() && wait != cairn::v1::ROLLOUT_WAIT_UNSPECIFIED &&
+           wait != cairn::v1::ROLLOUT_WAIT_PAUSED;
+  }
   // Adds up the totals of the rollout that runs.
   storage::RolloutSum RolloutTotals() const;
   FetcherSum Fetchers() const;

@@ -103,6 +103,8 @@ class Config {
                          Done<v1::EditDraftResponse> done) = 0;
   virtual void GetDraft(const Caller& caller, v1::GetDraftRequest request,
                         Done<v1::GetDraftResponse> done) = 0;
+  virtual void RejectDraft(const Caller& caller, v1::RejectDraftRequest request,
+                           Done<v1::RejectDraftResponse> done) = 0;
   virtual void DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
                             Done<v1::DiscardDraftResponse> done) = 0;
   virtual void RebaseDraft(const Caller& caller, v1::RebaseDraftRequest request,

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "common/instance/ports.h"
+#include "server/services/history/event_words.h"
 
 namespace cairn::server {
 namespace {
@@ -11,9 +12,17 @@ namespace {
 constexpr absl::Duration kDeparturePeriod = absl::Seconds(10);
 constexpr size_t kDepartureLinesPerPeriod = 50;
 
+bool IsDeparture(const v1::ServiceEvent& event) {
+  return event.kind() == v1::ServiceEvent::KIND_REMOVED || event.kind() == v1::ServiceEvent::KIND_HELD ||
+         TellsOfExpiry(event.cause()) ||
+         (event.kind() == v1::ServiceEvent::KIND_CHANGED && event.state() == v1::INSTANCE_STATE_CRITICAL &&
+          event.previous_state() != event.state());
+}
+
 }  // namespace
 
 void DepartureLog::Write(const ServiceName& name, const v1::ServiceEvent& event, absl::Duration now) {
+  if (!IsDeparture(event)) return;
   Tick(now);
   if (lines_ == kDepartureLinesPerPeriod) {
     ++omitted_[name];
@@ -29,7 +38,8 @@ void DepartureLog::Write(const ServiceName& name, const v1::ServiceEvent& event,
                    {"id", event.id()},
                    {"address", meaning::AddressWithPort(event.address(), event.port())},
                    {"cause", event.cause()},
-                   {"user", event.user()}});
+                   {"user", event.user()},
+                   {"caller", event.caller_address()}});
 }
 
 void DepartureLog::Tick(absl::Duration now) {

@@ -18,6 +18,7 @@ class DepartureLog {
  public:
   explicit DepartureLog(Logger& log) : log_(log) {}
 
+  // Passes over other events.
   void Write(const ServiceName& name, const v1::ServiceEvent& event, absl::Duration now);
   // Call this regularly.
   void Tick(absl::Duration now);

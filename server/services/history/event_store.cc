@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace cairn::server {
 namespace {
 
@@ -25,9 +27,9 @@ StoredEvent::StoredEvent(const v1::ServiceEvent& event)
       previous_state(static_cast<uint8_t>(event.previous_state())),
       id_bytes_(static_cast<uint16_t>(event.id().size())),
       address_bytes_(static_cast<uint16_t>(event.address().size())),
-      user_bytes_(static_cast<uint16_t>(event.user().size())) {
-  texts_.reserve(event.id().size() + event.address().size() + event.user().size() + event.cause().size());
-  texts_.append(event.id()).append(event.address()).append(event.user()).append(event.cause());
+      user_bytes_(static_cast<uint16_t>(event.user().size())),
+      caller_bytes_(static_cast<uint8_t>(event.caller_address().size())),
+      texts_(absl::StrCat(event.id(), event.address(), event.user(), event.caller_address(), event.cause())) {
 }
 
 void StoredEvent::WriteTo(v1::ServiceEvent* event) const {
@@ -42,6 +44,8 @@ void StoredEvent::WriteTo(v1::ServiceEvent* event) const {
   event->set_id(std::string(id()));
   event->set_address(std::string(address()));
   event->set_user(texts_.substr(size_t{id_bytes_} + address_bytes_, user_bytes_));
+  if (caller_bytes_ > 0)
+    event->set_caller_address(texts_.substr(size_t{id_bytes_} + address_bytes_ + user_bytes_, caller_bytes_));
   event->set_cause(std::string(cause()));
 }
 
@@ -74,13 +78,9 @@ void EventStore::Add(const ServiceName& name, const v1::ServiceEvent& event) {
   const auto place = service.events.empty() || service.events.back().order() < stored.order()
                          ? service.events.end()
                          : std::ranges::lower_bound(service.events, stored.order(), {}, &StoredEvent::order);
-  if (place != service.events.end() && place->order() == stored.order()) {
-    place->time_ms = std::min(place->time_ms, stored.time_ms);
-  } else {
-    service.bytes += stored.bytes();
-    bytes_ += stored.bytes();
-    service.events.insert(place, std::move(stored));
-  }
+  service.bytes += stored.bytes();
+  bytes_ += stored.bytes();
+  service.events.insert(place, std::move(stored));
   Rerank(rank, *entry);
   MakeRoom();
 }
@@ -108,54 +108,6 @@ void EventStore::MakeRoom() {
 
 int64_t EventStore::CompleteSince(const Service* service) const {
   return std::max(began_ms_, service == nullptr ? dropped_until_ms_ : service->forgotten_until_ms);
-}
-
-internal::HistoryPart EventStore::Export(const internal::HistoryPlace& from, size_t most_bytes) const {
-  internal::HistoryPart part;
-  if (from.from_revision() == 0) part.set_dropped_until_ms(dropped_until_ms_);
-  const ServiceName first{from.namespace_(), from.service()};
-  size_t bytes = 0;
-  for (auto entry = services_.lower_bound(first); entry != services_.end(); ++entry) {
-    const auto& [name, service] = *entry;
-    const auto begin_of = [&events = service.events](int64_t revision) {
-      return std::ranges::lower_bound(events, revision, {}, &StoredEvent::revision);
-    };
-    auto event = begin_of(name == first ? from.revision() : from.from_revision());
-    for (uint32_t left = name == first ? from.skipped() : 0; left > 0 && event != service.events.end();
-         --left) {
-      if (event->revision == from.revision()) ++event;
-    }
-    if (event == service.events.end()) continue;
-    internal::HistoryPart::Service& sent = *part.add_services();
-    sent.set_namespace_(name.name_space);
-    sent.set_service(name.service);
-    // A member that asks only for recent events has the older ones itself.
-    if (from.from_revision() == 0) sent.set_forgotten_until_ms(service.forgotten_until_ms);
-    for (; event != service.events.end() && bytes < most_bytes; ++event) {
-      event->WriteTo(sent.add_events());
-      bytes += event->bytes();
-    }
-    bytes += name.name_space.size() + name.service.size();
-    if (event == service.events.end()) continue;
-    internal::HistoryPlace& next = *part.mutable_next() = from;
-    next.set_namespace_(name.name_space);
-    next.set_service(name.service);
-    next.set_revision(event->revision);
-    next.set_skipped(static_cast<uint32_t>(event - begin_of(event->revision)));
-    break;
-  }
-  return part;
-}
-
-void EventStore::Import(const internal::HistoryPart& part) {
-  for (const internal::HistoryPart::Service& sent : part.services()) {
-    const ServiceName name{sent.namespace_(), sent.service()};
-    for (const v1::ServiceEvent& event : sent.events()) Add(name, event);
-    if (const auto known = services_.find(name); known != services_.end())
-      known->second.forgotten_until_ms =
-          std::max(known->second.forgotten_until_ms, sent.forgotten_until_ms());
-  }
-  if (!part.has_next()) dropped_until_ms_ = std::max(dropped_until_ms_, part.dropped_until_ms());
 }
 
 }  // namespace cairn::server

@@ -1,4 +1,4 @@
-// The recent events of all services, in a bounded amount of memory.
+// An index of the journal's recent events of instances, in a bounded amount of memory.
 //
 // When the memory is full, the service with the most events loses its oldest one. If all services have few,
 // the one that has been quiet for longest is forgotten. So a flapping service pushes out only its own events.
@@ -17,7 +17,6 @@
 
 #include "absl/container/btree_set.h"
 #include "proto/cairn/v1/registry.pb.h"
-#include "proto/internal/service_history.pb.h"
 #include "server/services/registry/catalog.h"
 
 namespace cairn::server {
@@ -31,13 +30,15 @@ class StoredEvent {
   std::string_view id() const { return std::string_view(texts_).substr(0, id_bytes_); }
   std::string_view address() const { return std::string_view(texts_).substr(id_bytes_, address_bytes_); }
   std::string_view cause() const {
-    return std::string_view(texts_).substr(size_t{id_bytes_} + address_bytes_ + user_bytes_);
+    return std::string_view(texts_).substr(size_t{id_bytes_} + address_bytes_ + user_bytes_ + caller_bytes_);
   }
   bool is_wait() const {
     return kind == v1::ServiceEvent::KIND_WAITS || kind == v1::ServiceEvent::KIND_RELEASED;
   }
-  // Equal on all members. A change gets its time from each member, and a wait only from the leader.
-  auto order() const { return std::tuple(revision, is_wait() ? time_ms : 0, id(), kind); }
+  // Equal on all members. The events of the leader follow the change whose revision they have.
+  auto order() const {
+    return std::tuple(revision, is_wait() || kind == v1::ServiceEvent::KIND_FLOOD ? time_ms : 0, id(), kind);
+  }
   size_t bytes() const;
 
   int64_t revision;
@@ -53,7 +54,8 @@ class StoredEvent {
   uint16_t id_bytes_;
   uint16_t address_bytes_;
   uint16_t user_bytes_;
-  std::string texts_;  // id, address, user and cause
+  uint8_t caller_bytes_;
+  std::string texts_;  // id, address, user, the caller's address and cause
 };
 
 class EventStore {
@@ -67,7 +69,6 @@ class EventStore {
 
   explicit EventStore(size_t most_bytes) : most_bytes_(most_bytes) {}
 
-  // An event that is known already keeps the earlier of the two times, because a member that lags is late.
   void Add(const ServiceName& name, const v1::ServiceEvent& event);
   // Events may be missing up to this time.
   void SetBeginning(int64_t ms) { began_ms_ = ms; }
@@ -76,10 +77,6 @@ class EventStore {
   size_t bytes() const { return bytes_; }
   // No event of the service is missing from this time on. `service` is null for one without events.
   int64_t CompleteSince(const Service* service) const;
-
-  // Returns about `most_bytes` of events, for another member.
-  internal::HistoryPart Export(const internal::HistoryPlace& from, size_t most_bytes) const;
-  void Import(const internal::HistoryPart& part);
 
  private:
   // The first service in this order is the one that gives way.

@@ -9,6 +9,7 @@
 #include "common/instance/ports.h"
 #include "common/message_text.h"
 #include "common/utf8.h"
+#include "server/services/listing/listed.h"
 
 namespace cairn::server {
 namespace {
@@ -31,10 +32,15 @@ std::string WithNote(const std::string& cause, const std::string& note) {
   return note.empty() ? cause : absl::StrCat(cause, ": ", note);
 }
 
-std::string CauseOfRegistration(const CatalogInstance& added, AuthorKind author) {
+// Below Level::kSafeChoices, a command has no reason, and only the mirror registers and removes as a member.
+bool IsOfZooKeeper(const storage::ChangeAuthor& author) {
+  return author.kind == AuthorKind::kMember &&
+         (author.reason != internal::CommandSource::NONE || author.time_ms == 0);
+}
+
+std::string CauseOfRegistration(const CatalogInstance& added, const storage::ChangeAuthor& author) {
   if (added.whole().metadata().contains(meaning::kEurekaDirtyKey)) return "through Eureka's API";
-  if (author == AuthorKind::kMember) return "by its node in ZooKeeper";
-  return "";
+  return IsOfZooKeeper(author) ? "by its node in ZooKeeper" : "";
 }
 
 std::string CauseOfReplacement(const v1::Instance& before, const v1::Instance& after) {
@@ -45,10 +51,15 @@ std::string CauseOfReplacement(const v1::Instance& before, const v1::Instance& a
                                                      : "registered again, with other checks";
 }
 
-std::string CauseOfRemoval(const CatalogInstance& removed, AuthorKind author) {
+std::string CauseOfRemoval(const CatalogInstance& removed, const storage::ChangeAuthor& author) {
   const v1::Instance& gone = removed.shown;
-  if (author == AuthorKind::kMember) return "its node in ZooKeeper is gone";
-  if (author == AuthorKind::kClient) return "deregistered";
+  if (author.reason == internal::CommandSource::SESSION_EXPIRED)
+    return "its session in ZooKeeper has expired";
+  if (author.reason == internal::CommandSource::SESSION_CLOSED)
+    return "it has closed its session in ZooKeeper";
+  if (IsOfZooKeeper(author)) return "its node in ZooKeeper is gone";
+  if (author.kind == AuthorKind::kMember) return "the agent of its host does not list it";
+  if (author.kind == AuthorKind::kClient) return "deregistered";
   // A hold delays the removal, and a drain hides the state.
   if (gone.expired() && (removed.put_off_s > 0 || gone.state() != v1::INSTANCE_STATE_CRITICAL))
     return absl::StrCat(gone.remove_after_s() + removed.put_off_s, " s after its TTL ran out");
@@ -129,7 +140,7 @@ struct KindAndCause {
   std::string cause = {};
 };
 
-KindAndCause Classify(const InstanceChanged& change, AuthorKind author) {
+KindAndCause Classify(const InstanceChanged& change, const storage::ChangeAuthor& author) {
   if (change.before == nullptr) return {Event::KIND_REGISTERED, CauseOfRegistration(*change.after, author)};
   const v1::Instance& before = change.before->shown;
   if (change.after == nullptr) return {Event::KIND_REMOVED, CauseOfRemoval(*change.before, author)};
@@ -141,10 +152,9 @@ KindAndCause Classify(const InstanceChanged& change, AuthorKind author) {
     return {Event::KIND_HELD, absl::StrCat(own.empty() ? "it has failed" : own,
                                            "; it stays listed, because too few others are healthy")};
   }
-  const bool is_by_hand = after.draining() || after.set_state() != v1::INSTANCE_STATE_UNSPECIFIED;
   if (before.state() != after.state() || before.held() != after.held() ||
       before.set_state() != after.set_state() || before.expired() != after.expired() ||
-      (is_by_hand && before.note() != after.note()) ||
+      (IsTakenOutByHand(after) && before.note() != after.note()) ||
       change.before->address_is_taken != change.after->address_is_taken)
     return {Event::KIND_CHANGED, CauseOfState(*change.before, *change.after)};
   if (after.weight() != before.weight() || after.has_weight() != before.has_weight())
@@ -169,8 +179,8 @@ Event EventAbout(const v1::Instance& instance, Event::Kind kind) {
   return event;
 }
 
-std::optional<Event> EventOfChange(const InstanceChanged& change, const storage::ChangeAuthor* author) {
-  const auto [kind, cause] = Classify(change, author == nullptr ? AuthorKind::kClient : author->kind);
+std::optional<Event> EventOfChange(const InstanceChanged& change, const storage::ChangeAuthor& author) {
+  const auto [kind, cause] = Classify(change, author);
   if (kind == Event::KIND_UNSPECIFIED) return std::nullopt;
   Event event = EventAbout((change.after != nullptr ? change.after : change.before)->shown, kind);
   if (change.after == nullptr) event.clear_state();
@@ -180,8 +190,23 @@ std::optional<Event> EventOfChange(const InstanceChanged& change, const storage:
   // One instance's command can begin or end the holds of its siblings, which that user has not asked for.
   const bool is_side_effect =
       kind == Event::KIND_HELD || (cause == kHoldHasEnded && event.state() != v1::INSTANCE_STATE_DRAINING);
-  if (author != nullptr && !is_side_effect) event.set_user(EventText(author->user));
+  if (is_side_effect) return event;
+  event.set_user(EventText(author.user));
+  if (!author.address.empty()) event.set_caller_address(author.address);
   return event;
+}
+
+bool IsTakenOutByHand(const v1::Instance& instance) {
+  return instance.draining() || instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED;
+}
+
+bool IsFailure(const InstanceChanged& change, const storage::ChangeAuthor& author) {
+  if (change.before == nullptr || !IsListedOnMerit(*change.before)) return false;
+  if (change.after == nullptr)
+    return author.kind == AuthorKind::kExpiry || author.reason == internal::CommandSource::SESSION_EXPIRED;
+  const v1::Instance& after = change.after->shown;
+  return after.generation() == change.before->shown.generation() && !IsTakenOutByHand(after) &&
+         (after.held() || after.state() == v1::INSTANCE_STATE_CRITICAL);
 }
 
 }  // namespace cairn::server

@@ -21,9 +21,14 @@ bool TellsOfExpiry(std::string_view cause);
 v1::ServiceEvent EventAbout(const v1::Instance& instance, v1::ServiceEvent::Kind kind);
 
 // Describes a change as an event, or returns nothing if the service's clients would not notice it. The
-// caller adds the time, the revision and the counts. `author` may be null.
+// caller adds the time, the revision and the counts.
 std::optional<v1::ServiceEvent> EventOfChange(const InstanceChanged& change,
-                                              const storage::ChangeAuthor* author);
+                                              const storage::ChangeAuthor& author);
+
+// True for a drain, a maintenance and a state that somebody has set.
+bool IsTakenOutByHand(const v1::Instance& instance);
+// As cairn.v1.Event.is_failure.
+bool IsFailure(const InstanceChanged& change, const storage::ChangeAuthor& author);
 
 }  // namespace cairn::server
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/message_text.h"
+#include "proto/internal/service_history.pb.h"
 #include "server/services/history/event_search.h"
 #include "server/services/history/event_words.h"
 #include "server/services/history/instance_timers.h"
@@ -13,19 +14,9 @@ namespace cairn::server {
 namespace {
 
 constexpr absl::Duration kHistoryTick = absl::Milliseconds(500);
-constexpr absl::Duration kFirstHistoryTick = absl::Milliseconds(20);  // while the member catches up
-// A member that is further behind asks the others for the times of its events.
-constexpr absl::Duration kLongestTimelyLag = absl::Seconds(2);
 // A whole fleet can wait when the leader has the least time. Further waits are only counted.
 constexpr int kWaitsPerTick = 100;
 constexpr absl::Duration kWaitsAreSummedFor = absl::Seconds(5);
-
-bool IsDeparture(const v1::ServiceEvent& event) {
-  return event.kind() == v1::ServiceEvent::KIND_REMOVED || event.kind() == v1::ServiceEvent::KIND_HELD ||
-         TellsOfExpiry(event.cause()) ||
-         (event.kind() == v1::ServiceEvent::KIND_CHANGED && event.state() == v1::INSTANCE_STATE_CRITICAL &&
-          event.previous_state() != event.state());
-}
 
 // `answer` is that of ServiceHistory::AnswerTimers().
 void AddTimers(const absl::StatusOr<std::string>& answer, v1::InspectInstanceResponse* response) {
@@ -47,49 +38,26 @@ void AddTimers(const absl::StatusOr<std::string>& answer, v1::InspectInstanceRes
 
 }  // namespace
 
-ServiceHistory::ServiceHistory(Dependencies member)
-    : member_(std::move(member)), ticked_at_(member_.kernel.loop().Now()) {
-  member_.registry.SetChangeListener(std::bind_front(&ServiceHistory::OnChange, this));
+ServiceHistory::ServiceHistory(Dependencies member) : member_(std::move(member)) {
+  member_.journal.AddListener(std::bind_front(&ServiceHistory::OnRecorded, this));
   member_.expiries.SetWaitListener(std::bind_front(&ServiceHistory::OnWait, this));
   member_.registry.queries().SetHandler(QueryKind::kInstanceTimers,
                                         std::bind_front(&ServiceHistory::AnswerTimers, this));
-  tick_ = member_.kernel.loop().After(kFirstHistoryTick, [this] { Tick(); });
+  tick_ = member_.kernel.loop().After(kHistoryTick, [this] { Tick(); });
 }
 
 ServiceHistory::~ServiceHistory() {
-  member_.registry.SetChangeListener(nullptr);
   member_.expiries.SetWaitListener(nullptr);
   member_.registry.queries().SetHandler(QueryKind::kInstanceTimers, nullptr);
 }
 
 // --- Recording ---
 
-bool ServiceHistory::IsCurrent(int64_t revision) {
-  if (current_since_rebuild_ != member_.registry.rebuilds()) {
-    store_.SetBeginning(member_.wall_clock_ms());
-    if (!member_.registry.ready() || !member_.kernel.leader() || member_.kernel.IsCatchingUp()) return false;
-    current_since_rebuild_ = member_.registry.rebuilds();
-    timely_until_ = revision;
-    exchange_.BeginRecording(revision, member_.wall_clock_ms());
-  }
-  exchange_.NoteRecorded(revision);
-  return true;
-}
-
-void ServiceHistory::OnChange(const CatalogService& service, const InstanceChanged& change,
-                              storage::Revision revision, const storage::ChangeAuthor* author) {
-  std::optional<v1::ServiceEvent> event =
-      IsCurrent(revision.value() - 1) ? EventOfChange(change, author) : std::nullopt;
-  if (!event.has_value()) return;
-  event->set_time_ms(member_.wall_clock_ms());
-  event->set_revision(revision.value());
-  event->set_healthy(HealthyOnMerit(service));
-  event->set_instances(static_cast<uint32_t>(service.instances.size()));
-  if (event->kind() == v1::ServiceEvent::KIND_REPLACED &&
-      member_.registry.conflicts().OfGeneration(change.after->shown.generation()) != nullptr)
-    event->set_cause("two programs use this id, and replace each other");
-  store_.Add(service.name, *event);
-  if (IsDeparture(*event)) departures_.Write(service.name, *event, member_.kernel.loop().Now());
+void ServiceHistory::OnRecorded(const JournalRecord& record, const v1::Event& event) {
+  if (record.lane() != JournalRecord::INSTANCES) return;
+  v1::ServiceEvent timed = event.service();
+  timed.set_time_ms(record.time_ms());
+  store_.Add({timed.namespace_(), timed.service()}, timed);
 }
 
 void ServiceHistory::OnWait(const v1::Instance& instance, const std::optional<ExpiryVerdict>& verdict) {
@@ -98,7 +66,7 @@ void ServiceHistory::OnWait(const v1::Instance& instance, const std::optional<Ex
   const auto kind =
       verdict.has_value() && verdict->waits ? v1::ServiceEvent::KIND_WAITS : v1::ServiceEvent::KIND_RELEASED;
   const char* cause = verdict.has_value() ? TextOf(verdict->reason).sentence : kHeartbeatIsBack;
-  if (new_waits_.services_size() >= kWaitsPerTick) {
+  if (++new_waits_ > kWaitsPerTick) {
     if (more_waits_.empty()) more_waits_due_ = member_.kernel.loop().Now() + kWaitsAreSummedFor;
     ++more_waits_[{ServiceNameOf(instance), kind, cause}];
     return;
@@ -109,26 +77,23 @@ void ServiceHistory::OnWait(const v1::Instance& instance, const std::optional<Ex
 }
 
 void ServiceHistory::AddWait(const ServiceName& name, v1::ServiceEvent event) {
-  event.set_time_ms(member_.wall_clock_ms());
+  event.set_namespace_(name.name_space);
+  event.set_service(name.service);
   event.set_revision(member_.registry.catalog().revision().value());
   if (const CatalogService* service = member_.registry.catalog().Find(name.name_space, name.service)) {
     event.set_healthy(HealthyOnMerit(*service));
     event.set_instances(static_cast<uint32_t>(service->instances.size()));
   }
-  store_.Add(name, event);
-  internal::HistoryPart::Service& shared = *new_waits_.add_services();
-  shared.set_namespace_(name.name_space);
-  shared.set_service(name.service);
-  *shared.add_events() = std::move(event);
+  v1::Event recorded;
+  recorded.set_automatic(true);
+  *recorded.mutable_service() = std::move(event);
+  member_.journal.AddOwn(JournalRecord::INSTANCES, recorded);
 }
 
 void ServiceHistory::Tick() {
+  tick_ = member_.kernel.loop().After(kHistoryTick, [this] { Tick(); });
   const absl::Duration now = member_.kernel.loop().Now();
-  const int64_t revision = member_.registry.catalog().revision().value();
-  const bool is_current = IsCurrent(revision);
-  const bool is_starting = !is_current && member_.kernel.TimeWithoutLeader() < kLongestTimelyLag;
-  tick_ = member_.kernel.loop().After(is_starting ? kFirstHistoryTick : kHistoryTick, [this] { Tick(); });
-  departures_.Tick(now);
+  new_waits_ = 0;
   // The sums of a large fleet go out over several ticks.
   for (int left = 10 * kWaitsPerTick; left > 0 && now >= more_waits_due_ && !more_waits_.empty(); --left) {
     const auto sum = more_waits_.extract(more_waits_.begin());
@@ -138,16 +103,6 @@ void ServiceHistory::Tick() {
     event.set_cause(absl::StrCat(sum.mapped(), " more: ", cause));
     AddWait(name, std::move(event));
   }
-  if (new_waits_.services_size() > 0) exchange_.Share(std::exchange(new_waits_, {}));
-
-  const bool was_paused = now - std::exchange(ticked_at_, now) > kHistoryTick + kLongestTimelyLag;
-  if (!is_current) return;
-  if (was_paused || member_.kernel.StateAgeBound() > kLongestTimelyLag) {
-    has_lagged_ = true;
-    return;
-  }
-  if (std::exchange(has_lagged_, false)) exchange_.NoteLag(timely_until_);
-  timely_until_ = revision;
 }
 
 // --- Reading ---
@@ -155,16 +110,20 @@ void ServiceHistory::Tick() {
 void ServiceHistory::Prepare(const Caller& caller, const ServiceName& name, const v1::ReadOptions& read,
                              Done<v1::RegistryHeader> done) {
   // The wait for a fresh catalog comes first, so that the rights are checked in the turn of the answer.
-  member_.registry.Barrier(
-      caller, read,
-      [this, alive = lifetime_.token(), caller, name,
-       done = std::move(done)](absl::StatusOr<v1::RegistryHeader> header) mutable {
-        if (!alive) return done(TableFeed::Stopping());
-        if (!header.ok() || name.service.empty()) return done(std::move(header));
-        const absl::Status allowed = member_.kernel.Check(
-            caller, storage::Need::Service(internal::SERVICE_READ, name.name_space, name.service));
-        allowed.ok() ? done(std::move(header)) : done(allowed);
-      });
+  auto check = [this, alive = lifetime_.token(), caller, name,
+                done = std::move(done)](absl::StatusOr<v1::RegistryHeader> header) mutable {
+    if (!alive) return done(TableFeed::Stopping());
+    store_.SetBeginning(member_.journal.CompleteSinceMs(JournalRecord::INSTANCES));
+    if (!header.ok() || name.service.empty()) return done(std::move(header));
+    const absl::Status allowed = member_.kernel.Check(
+        caller, storage::Need::Service(internal::SERVICE_READ, name.name_space, name.service));
+    allowed.ok() ? done(std::move(header)) : done(allowed);
+  };
+  auto barrier = [this, caller, read, check = std::move(check)]() mutable {
+    member_.registry.Barrier(caller, read, std::move(check));
+  };
+  // Without a leader, the journal's gap cannot end.
+  member_.kernel.leader() || !read.stale() ? member_.journal.AfterGap(std::move(barrier)) : barrier();
 }
 
 void ServiceHistory::History(const Caller& caller, v1::ServiceHistoryRequest request,
@@ -178,10 +137,9 @@ void ServiceHistory::History(const Caller& caller, v1::ServiceHistoryRequest req
           [this, caller, request = std::move(request),
            done = std::move(done)](absl::StatusOr<v1::RegistryHeader> header) mutable {
             if (!header.ok()) return done(header.status());
-            IsCurrent(member_.registry.catalog().revision().value());
             v1::ServiceHistoryResponse response = SearchEvents(
                 store_, member_.registry.catalog(), member_.kernel.VisibleTo(caller, internal::SERVICE_READ),
-                request, member_.wall_clock_ms());
+                request, member_.journal.NowMs());
             *response.mutable_header() = *std::move(header);
             done(std::move(response));
           });
@@ -206,7 +164,7 @@ void ServiceHistory::Inspect(const Caller& caller, v1::InspectInstanceRequest re
         v1::InspectInstanceResponse response;
         *response.mutable_header() = *std::move(header);
         *response.mutable_instance() = instance->shown;
-        response.set_now_ms(member_.wall_clock_ms());
+        response.set_now_ms(member_.journal.NowMs());
         AddPastTimes(store_, *instance, &response);
         if (instance->shown.held()) {
           response.set_kept_by("held");

@@ -53,6 +53,7 @@ void RegistryService::DiscoverEncoded(const Caller& caller, v1::DiscoverRequest 
                  done))
     return;
   ++counted_.discovers;
+  NoteLookup(NamespaceOrDefault(request.namespace_()), request.service());
   ReadOptions read;
   read.Swap(request.mutable_read());
   Barrier(caller, std::move(read),
@@ -86,6 +87,7 @@ void RegistryService::Pick(const Caller& caller, v1::PickRequest request, Done<v
   if (LacksRight(caller, NeedOf(internal::SERVICE_READ, request), &RegistryService::Pick, request, done))
     return;
   ++counted_.picks;
+  NoteLookup(NamespaceOrDefault(request.namespace_()), request.service());
   ReadOptions read;
   read.set_stale(!request.linearizable());
   read.set_max_age_ms(request.max_age_ms());

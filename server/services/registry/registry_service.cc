@@ -137,7 +137,14 @@ std::vector<std::string> RegistryService::Spellings(std::string_view name_space,
   return names;
 }
 
+bool RegistryService::IsWatched(const ServiceName& name) const {
+  return watches_.Has(name) ||
+         change_waits_.HasPrefix(storage::Space::kSystem, WaitKey(name.name_space, name.service));
+}
+
+// Consul's API and DNS ask this for each lookup, also if their caches have the answer.
 Revision RegistryService::ChangedAt(const RegistryScope& scope) const {
+  if (!scope.service.empty()) NoteLookup(scope.name_space, scope.service);
   if (scope.ignores_case && !scope.service.empty())
     return catalog_.AnySpellingChangedAt(scope.name_space, scope.service);
   return catalog_.ChangedAt(scope.name_space, scope.service);

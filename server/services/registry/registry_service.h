@@ -99,6 +99,11 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   using ChangeListener = std::function<void(const CatalogService&, const InstanceChanged&, storage::Revision,
                                             const storage::ChangeAuthor*)>;
   void SetChangeListener(ChangeListener listener) { on_change_ = std::move(listener); }
+  // Hears of each lookup of one service, through any API.
+  using LookupListener = std::function<void(std::string_view name_space, std::string_view service)>;
+  void SetLookupListener(LookupListener listener) { on_lookup_ = std::move(listener); }
+  // True if a watch, a blocking query or an xDS stream of this member follows the service.
+  bool IsWatched(const ServiceName& name) const;
   const IdConflicts& conflicts() const { return conflicts_; }
 
   // Every command on an instance goes through the pacer.
@@ -212,6 +217,9 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   void ProposeRegistrations(const Caller& caller, Registrations& prepared, Done<v1::RegisterResponse> done);
 
   // --- Reads (reads.cc) ---
+  void NoteLookup(std::string_view name_space, std::string_view service) const {
+    if (on_lookup_ != nullptr) on_lookup_(name_space, service);
+  }
   void CollectSubscribers(v1::SubscribersRequest request, const Visible& readable,
                           Done<v1::SubscribersResponse> done);
   std::string AnswerSubscribers(std::string_view question) const;
@@ -225,6 +233,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   const std::function<void(const IdConflicts::Conflict&)> on_conflict_;
   Observer* observer_ = nullptr;
   ChangeListener on_change_;
+  LookupListener on_lookup_;
   IdConflicts conflicts_;
   ListSubscribers other_subscribers_;
   const Answerer answerer_;

@@ -60,6 +60,7 @@ class RegistryWatches final : public TableWatches {
   void List(const std::string& name_space, const std::string& service, uint32_t limit,
             cairn::v1::SubscribersResponse* response) const;
 
+  bool Has(const ServiceName& name) const { return groups_.contains(name); }
   RegistryWatchStats stats() const;
 
  private:

@@ -44,6 +44,9 @@ class ConfigService final : public Config, private TableFeed::Owner {
   void Stop();
 
   ConfigStats stats() const;
+  bool ready() const { return store_.feed().ready(); }
+  const ConfigCatalog& catalog() const { return store_.catalog(); }
+  const Protections& protections() const { return protections_; }
 
   // --- Config ---
   void Get(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
@@ -102,6 +105,10 @@ class ConfigService final : public Config, private TableFeed::Owner {
   void DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
                     Done<v1::DiscardDraftResponse> done) override {
     drafts_.DiscardDraft(caller, request, std::move(done));
+  }
+  void RejectDraft(const Caller& caller, v1::RejectDraftRequest request,
+                   Done<v1::RejectDraftResponse> done) override {
+    drafts_.RejectDraft(caller, request, std::move(done));
   }
   void RebaseDraft(const Caller& caller, v1::RebaseDraftRequest request,
                    Done<v1::RebaseDraftResponse> done) override {

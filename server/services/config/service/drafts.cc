@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/message_text.h"
@@ -68,6 +69,7 @@ void Drafts::EditDraft(const Caller& caller, v1::EditDraftRequest request, Done<
   if (status.ok()) status = CheckConfigEdit(request.edit());
   if (status.ok()) status = CheckGuardOfEdit(request.edit());
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (status.ok()) status = CheckConfigText("comment", request.comment(), config_limits::kCommentBytes);
   if (!status.ok()) return done(status);
   // Whether an item is a secret must be decided before its value reaches the log, so the member catches up.
   const bool reads_state =
@@ -198,6 +200,8 @@ void Drafts::ProposeEdit(const Caller& caller, DraftChange change, Done<v1::Edit
   edit->mutable_edit()->Swap(change.request.mutable_edit());
   edit->set_author(rights_.AuthorOf(caller, change.request.author()));
   edit->set_restart(change.request.restart());
+  if (change.request.has_comment()) edit->set_comment(change.request.comment());
+  edit->set_is_rebase(change.is_rebase && store_.kernel().store().level() >= storage::Level::kSafeChoices);
   if (edit->edit().has_guard()) edit->set_guard(StoredGuard(edit->edit().guard()));
   edit->mutable_edit()->clear_guard();
   if (!change.is_rebase || change.rebased_editors.has_value()) {
@@ -361,7 +365,38 @@ absl::StatusOr<Drafts::DraftChange> Drafts::PlanRebase(const Caller& caller,
   return change;
 }
 
-// --- Discarding and reading ---
+// --- Rejecting, discarding and reading ---
+
+void Drafts::RejectDraft(const Caller& caller, const v1::RejectDraftRequest& request,
+                         Done<v1::RejectDraftResponse> done) {
+  absl::Status status = store_.CheckServing(request.namespace_());
+  if (status.ok()) status = CheckDraftName(request.draft());
+  if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (status.ok()) status = CheckConfigText("reason", request.reason(), config_limits::kCommentBytes);
+  if (status.ok() && absl::StripAsciiWhitespace(request.reason()).empty())
+    status = absl::InvalidArgumentError("give a reason, so that the draft's editors know what to change");
+  if (!status.ok()) return done(status);
+  ConfigCommand command;
+  command.set_namespace_(request.namespace_());
+  internal::ConfigDraftRejection& rejection = *command.mutable_reject_draft();
+  rejection.set_draft(DraftOrDefault(request.draft()));
+  rejection.set_author(rights_.AuthorOf(caller, request.author()));
+  rejection.set_reason(request.reason());
+  rejection.set_draft_revision(request.draft_revision());
+  auto answer = [this, name = request.namespace_(), draft = rejection.draft(), done = std::move(done)](
+                    auto result, Revision revision) mutable {
+    if (result.status() == ConfigStatus(name, ClientError::kConfigConflict)) {
+      return done(absl::AbortedError(absl::StrCat(
+          name, ": the draft ", draft, " has changed meanwhile, so it is not turned down. Review it again")));
+    }
+    if (!result.ok()) return done(result.status());
+    v1::RejectDraftResponse response;
+    *response.mutable_header() = store_.Header(revision);
+    *response.mutable_draft() = ShownDraft(name, draft, result->draft(), revision);
+    done(std::move(response));
+  };
+  store_.Propose(caller, std::move(command), std::move(answer));
+}
 
 void Drafts::DiscardDraft(const Caller& caller, const v1::DiscardDraftRequest& request,
                           Done<v1::DiscardDraftResponse> done) {

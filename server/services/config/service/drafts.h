@@ -1,4 +1,4 @@
-// Edits, reads, compares, rebases and discards drafts.
+// Edits, reads, compares, rebases, rejects and discards drafts.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_SERVICE_DRAFTS_H_
@@ -29,6 +29,8 @@ class Drafts : public ServicePart {
   void GetDraft(const Caller& caller, v1::GetDraftRequest request, Done<v1::GetDraftResponse> done);
   void DiscardDraft(const Caller& caller, const v1::DiscardDraftRequest& request,
                     Done<v1::DiscardDraftResponse> done);
+  void RejectDraft(const Caller& caller, const v1::RejectDraftRequest& request,
+                   Done<v1::RejectDraftResponse> done);
   void RebaseDraft(const Caller& caller, v1::RebaseDraftRequest request, Done<v1::RebaseDraftResponse> done);
   // Compares a draft with its base.
   void Diff(const Caller& caller, const v1::DiffReleasesRequest& request,

@@ -51,6 +51,11 @@ std::string ActionOfEmergency(const internal::ConfigEmergency& emergency) {
   }
 }
 
+// Nobody can release a draft whose editors are unknown.
+bool AwaitsReview(const internal::ConfigDraftRecord& draft) {
+  return !draft.editors().persons().empty() && !draft.has_rejection();
+}
+
 }  // namespace
 
 void Protections::AdmitRoot(const Caller& caller, const std::string& scope, Checked done) {
@@ -184,7 +189,7 @@ void Protections::ListWaitingDrafts(const Caller& caller, const v1::ListWaitingD
         continue;
       for (const auto& [name, draft] : name_space.drafts) {
         const internal::ConfigEditors& editors = draft.record.editors();
-        if (!editors.persons().empty() && ReviewObstacle(facts.caller, &editors).empty())
+        if (AwaitsReview(draft.record) && ReviewObstacle(facts.caller, &editors).empty())
           waiting.push_back(ShownDraft(name_space.name, name, draft.record, draft.mod_revision));
       }
     }
@@ -196,6 +201,20 @@ void Protections::ListWaitingDrafts(const Caller& caller, const v1::ListWaitingD
     response.mutable_drafts()->Assign(waiting.begin(), waiting.end());
     done(std::move(response));
   });
+}
+
+bool Protections::DemandsReview(const std::string& name) const {
+  return !store_.catalog().protections().empty() &&
+         std::ranges::any_of(checks_.coverage().ProtectionsOf(name),
+                             [](const Cover& cover) { return cover.protection->review(); });
+}
+
+std::optional<int64_t> Protections::WaitsForReviewSince(const ConfigNamespace& name_space) const {
+  std::optional<int64_t> since;
+  for (const auto& [name, draft] : name_space.drafts) {
+    if (AwaitsReview(draft.record)) since = std::min(since.value_or(INT64_MAX), draft.record.time_ms());
+  }
+  return since.has_value() && DemandsReview(name_space.name) ? since : std::nullopt;
 }
 
 void Protections::FillHealth(ConfigHealth* health) const {

@@ -21,6 +21,9 @@ class Protections : public ServicePart {
             Done<v1::ListProtectionsResponse> done);
   void ListWaitingDrafts(const Caller& caller, const v1::ListWaitingDraftsRequest& request,
                          Done<v1::ListWaitingDraftsResponse> done);
+  bool DemandsReview(const std::string& name) const;
+  // The time of the last edit of the draft that has waited longest.
+  std::optional<int64_t> WaitsForReviewSince(const ConfigNamespace& name_space) const;
   void FillHealth(ConfigHealth* health) const;
 
  private:

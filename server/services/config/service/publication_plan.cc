@@ -67,6 +67,15 @@ struct Planner : PlanSources {
                      " ", wish.command.draft()));
   }
 
+  absl::Status CheckDraftIsNotRejected() {
+    if (!wish.draft.has_rejection()) return absl::OkStatus();
+    const v1::DraftRejection& rejection = wish.draft.rejection();
+    return absl::FailedPreconditionError(absl::StrCat(
+        name, ": ", rejection.author().empty() ? "a reviewer" : MessageText(rejection.author()),
+        " has turned the draft ", wish.command.draft(), " down: ", QuotedInMessage(rejection.reason()),
+        ". Edit it, or ask again with cairn config draft comment"));
+  }
+
   bool ChangesGuard() const {
     return wish.edit->has_guard() && !google::protobuf::util::MessageDifferencer::Equals(
                                          wish.edit->guard(), ParseGuard(plan.head.guard()));
@@ -115,6 +124,7 @@ struct Planner : PlanSources {
     plan.command.set_author(rights.AuthorOf(wish.caller, wish.command.author()));
     plan.command.set_base(plan.head.current());
     plan.command.set_draft_revision(wish.draft.revision());
+    if (plan.command.comment().empty()) plan.command.set_comment(wish.draft.comment());
     *plan.command.mutable_editors() = wish.draft.editors();
     return wish.command.has_restore() ? ComposeRollback() : ComposeEdit();
   }
@@ -478,11 +488,12 @@ PlanOutcome PlanPublication(const PlanSources& sources, const PublicationWish& w
     return MustCountClients{};
 
   constexpr absl::Status (Planner::* kSteps[])() = {
-      &Planner::CheckRight,             // The caller may publish in this namespace.
-      &Planner::CheckDraftRevision,     // The draft is as the caller has reviewed it.
-      &Planner::CheckBaseIsCurrent,     // Nobody has published since the caller or the draft began.
-      &Planner::CheckGuardIsAsDrafted,  // Nor has anybody changed a guard that the draft replaces.
-      &Planner::CheckNoRolloutRuns,     // Or the caller aborts it.
+      &Planner::CheckRight,               // The caller may publish in this namespace.
+      &Planner::CheckDraftRevision,       // The draft is as the caller has reviewed it.
+      &Planner::CheckDraftIsNotRejected,  // No reviewer has turned it down.
+      &Planner::CheckBaseIsCurrent,       // Nobody has published since the caller or the draft began.
+      &Planner::CheckGuardIsAsDrafted,    // Nor has anybody changed a guard that the draft replaces.
+      &Planner::CheckNoRolloutRuns,       // Or the caller aborts it.
       &Planner::ComposeRelease,      // Its sources exist, and its secrets are not blank and can be encrypted.
       &Planner::CheckProtection,     // It has the review and the bake that it needs, or is exempt.
       &Planner::CheckSize,           // The items and bytes fit one release.

@@ -228,7 +228,7 @@ RolloutTroubles Rollouts::Troubles() const {
     troubles.lost_clients += sum.lost();
     troubles.unhealthy_instances += sum.unhealthy();
     troubles.without_clients += wait == v1::ROLLOUT_WAIT_NO_CLIENT || wait == v1::ROLLOUT_WAIT_NOT_APPLIED;
-    troubles.waiting += wait != v1::ROLLOUT_WAIT_UNSPECIFIED && wait != v1::ROLLOUT_WAIT_PAUSED;
+    troubles.waiting += name_space.RolloutWaits();
   }
   return troubles;
 }

@@ -156,6 +156,8 @@ v1::ConfigDraft ShownDraft(const std::string& name, const std::string& draft,
   shown.set_edits(record.edits());
   shown.set_bytes(record.bytes());
   for (const internal::ConfigPerson& editor : record.editors().persons()) shown.add_editors(editor.shown());
+  if (!record.comment().empty()) shown.set_comment(record.comment());
+  if (record.has_rejection()) *shown.mutable_rejection() = record.rejection();
   return shown;
 }
 

@@ -74,6 +74,7 @@ TEST_F(ConfigRoutesTest, EveryCallHasAPostWithItsMessage) {
       {"check-item", "CheckItemRequest"},
       {"edit-draft", "EditDraftRequest"},
       {"rebase-draft", "RebaseDraftRequest"},
+      {"reject-draft", "RejectDraftRequest"},
       {"discard-draft", "DiscardDraftRequest"},
       {"publish", "PublishRequest"},
       {"rollback", "RollbackRequest"},

@@ -58,6 +58,10 @@ class FakeConfig final : public Config {
                     Done<cairn::v1::DiscardDraftResponse> done) override {
     Answer(request, std::move(done));
   }
+  void RejectDraft(const Caller&, cairn::v1::RejectDraftRequest request,
+                   Done<cairn::v1::RejectDraftResponse> done) override {
+    Answer(request, std::move(done));
+  }
   void RebaseDraft(const Caller&, cairn::v1::RebaseDraftRequest request,
                    Done<cairn::v1::RebaseDraftResponse> done) override {
     Answer(request, std::move(done));

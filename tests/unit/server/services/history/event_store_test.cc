@@ -1,7 +1,6 @@
 #include "server/services/history/event_store.h"
 
 #include <algorithm>
-#include <random>
 #include <string>
 #include <vector>
 
@@ -57,30 +56,6 @@ TEST(EventStoreTest, OfManySmallServicesTheQuietestAreForgotten) {
   EXPECT_EQ(HistoryOf(store, "job4900", kNow).events_size(), 1);
   EXPECT_EQ(HistoryOf(store, "job7", kNow).events_size(), 0);
   EXPECT_GE(HistoryOf(store, "job7", kNow).complete_since_ms(), 7 * 60'000);
-}
-
-TEST(EventStoreTest, ACopyInPartsOfAnySizeHasEachEventOnceWithItsEarliestTime) {
-  std::mt19937 random(7);
-  for (const size_t part_bytes : {1U, 500U, 5'000U, 1U << 20}) {
-    EventStore source(1 << 20);
-    EventStore copy(1 << 20);
-    for (int64_t i = 0; i < 600; ++i) {
-      const ServiceName name{"default", "s" + std::to_string(random() % 4)};
-      const std::string id = std::to_string(random());
-      source.Add(name, EventAt(1 + i / 50, 10 + i, id));
-      if (i > 400) copy.Add(name, EventAt(1 + i / 50, 9'000, id));
-    }
-    internal::HistoryPart part;
-    do {
-      part = source.Export(part.next(), part_bytes);
-      copy.Import(part);
-    } while (part.has_next());
-    v1::ServiceHistoryRequest all;
-    all.set_limit(1000);
-    EXPECT_EQ(HistoryOf(copy, "", 10'000, all).events_size(), 600);
-    EXPECT_EQ(HistoryOf(copy, "", 10'000, all).SerializeAsString(),
-              HistoryOf(source, "", 10'000, all).SerializeAsString());
-  }
 }
 
 TEST(EventStoreTest, PagesGoBackFromTheNewestEvent) {

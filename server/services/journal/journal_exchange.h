@@ -1,0 +1,73 @@
+// Copies events between the members' journals, beside the log.
+//
+// A member tells the others when it has new events of its own, and they fetch them. After a start or a
+// snapshot, it also fetches the events of the log that it has not derived itself.
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      its dependencies outlive it.
+#ifndef CAIRN_SERVER_SERVICES_JOURNAL_JOURNAL_EXCHANGE_H_
+#define CAIRN_SERVER_SERVICES_JOURNAL_JOURNAL_EXCHANGE_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/lifetime.h"
+#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_queries.h"
+#include "server/services/journal/journal.h"
+
+namespace cairn::server {
+
+class JournalExchange {
+ public:
+  // `has_derived_all` is true if the journal has got the events of all applied changes.
+  JournalExchange(Kernel& kernel, MemberQueries& queries, Journal& journal,
+                  std::function<bool()> has_derived_all);
+  ~JournalExchange();
+  JournalExchange(const JournalExchange&) = delete;
+  JournalExchange& operator=(const JournalExchange&) = delete;
+
+  // Call it after Journal::BeginGap().
+  void TickSoon();
+
+ private:
+  // The filling of a gap asks one member after the other.
+  struct Round {
+    uint64_t gaps = 0;  // Journal::gaps() at its start
+    std::vector<raft::NodeId> members = {};
+  };
+
+  void Tick();
+  std::vector<raft::NodeId> OtherMembers() const;
+  void Announce();
+  void OnAnnounced(std::string_view question);
+  void FetchOwnEventsOf(raft::NodeId member);
+  void AskNextInRound();
+  // Copies the source's events from the member until it has no more, or fails.
+  void Fetch(raft::NodeId member, uint64_t source, std::function<void()> done);
+  std::string Answer(std::string_view question);
+
+  Kernel& kernel_;
+  MemberQueries& queries_;
+  Journal& journal_;
+  const std::function<bool()> has_derived_all_;
+  std::optional<Round> round_;
+  std::map<raft::NodeId, bool> fetching_;  // true: the member has announced more meanwhile
+  std::map<std::pair<raft::NodeId, uint64_t>, std::unique_ptr<Timer>> pauses_;
+  // A handler must answer at once, so a part from the disk waits here for its question to come again.
+  std::map<std::string, std::optional<internal::JournalPart>, std::less<>> parts_;
+  std::unique_ptr<Timer> tick_;
+  std::unique_ptr<Timer> announcement_;
+  Lifetime lifetime_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_JOURNAL_JOURNAL_EXCHANGE_H_

@@ -1,0 +1,81 @@
+// The journal's files: for each lane, a series of segments of which the oldest gives way. docs/formats.md has
+// the layout.
+//
+// A damaged record hides the rest of its segment, and a failed write drops its records. Neither is an error
+// for the member.
+//
+// Thread safety: Load() comes first. Then one thread calls Append(), and any thread calls the rest.
+// Survives a crash: what was appended before the last Sync().
+#ifndef CAIRN_SERVER_SERVICES_JOURNAL_JOURNAL_FILES_H_
+#define CAIRN_SERVER_SERVICES_JOURNAL_JOURNAL_FILES_H_
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <mutex>
+#include <set>
+#include <span>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "common/held_directory.h"
+#include "server/services/journal/journal_query.h"
+
+namespace cairn::server {
+
+class JournalFiles {
+ public:
+  static constexpr size_t kLanes = JournalRecord::Lane_ARRAYSIZE;
+  struct Limits {
+    uint64_t segment_bytes = 1 << 20;
+    std::array<size_t, kLanes> segments = {32, 16, 8, 16, 8};  // by lane
+    // With less free space, the journal grows no further, so that the member's data gets the rest.
+    uint64_t least_free_bytes = 512 << 20;
+  };
+
+  JournalFiles(HeldDirectory data_dir, Limits limits);
+
+  const std::string& folder() const { return folder_; }
+  // Visits all records, the lane CHANGES first. Returns the number of damaged segments.
+  size_t Load(absl::FunctionRef<void(const JournalRecord&)> visit);
+  // Returns the number of records that were not written, and sets `*problem` for them.
+  size_t Append(std::span<const JournalRecordPtr> records, absl::Status* problem);
+  void Sync();
+  // Offers the records that come before the sequence number `end`.
+  void Select(uint64_t end, JournalSelection* selection) const;
+
+  // The time of the lane's oldest record, and whether it has dropped older ones.
+  struct Reach {
+    int64_t oldest_ms;
+    bool has_dropped;
+  };
+  Reach ReachOf(JournalRecord::Lane lane) const;
+  uint64_t bytes() const;
+
+ private:
+  struct Segment {
+    JournalRecord::Lane lane;
+    uint64_t number;
+    uint64_t bytes = 0;
+    bool is_closed = false;  // It may end with a broken record, which would hide later ones.
+    JournalSummary summary = {};
+  };
+
+  std::string PathOf(const Segment& segment) const;
+  // Returns the segment that takes the lane's next records. It drops old ones to make room for a new one.
+  Segment NextSegment(JournalRecord::Lane lane);
+  absl::Status Write(Segment segment, const std::string& frames);
+
+  const HeldDirectory data_dir_;
+  const std::string folder_;
+  const Limits limits_;
+  mutable std::mutex mutex_;
+  std::array<std::deque<Segment>, kLanes> lanes_ ABSL_GUARDED_BY(mutex_);
+  std::set<std::string> unsynced_ ABSL_GUARDED_BY(mutex_);  // paths of files and folders
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_JOURNAL_JOURNAL_FILES_H_

@@ -1,0 +1,84 @@
+#include "server/services/events/service_losses.h"
+
+#include <string>
+
+#include "gtest/gtest.h"
+
+namespace cairn::server {
+namespace {
+
+// The catalog is empty, so the registry has removed all instances.
+class ServiceLossesTest : public testing::Test {
+ protected:
+  void Tell(v1::ServiceEvent::Kind kind, const std::string& id, v1::InstanceState state, bool is_automatic) {
+    v1::Event event;
+    event.set_automatic(is_automatic);
+    event.set_is_failure(state == v1::INSTANCE_STATE_CRITICAL);
+    v1::ServiceEvent& change = *event.mutable_service();
+    change.set_namespace_("default");
+    change.set_service("Web");
+    change.set_id(id);
+    change.set_kind(kind);
+    change.set_state(state);
+    losses_.OnInstanceEvent(event, now_ms_);
+  }
+  void Crash(const std::string& id) {
+    Tell(v1::ServiceEvent::KIND_CHANGED, id, v1::INSTANCE_STATE_CRITICAL, true);
+    Tell(v1::ServiceEvent::KIND_REMOVED, id, v1::INSTANCE_STATE_UNSPECIFIED, true);
+  }
+  // Returns the losses that count after that time.
+  uint32_t LostAfter(int64_t seconds) {
+    now_ms_ += 1000 * seconds;
+    const auto failing =
+        losses_.Judge(catalog_, [this](const ServiceName&) { return is_watched_; }, now_ms_).failing;
+    return failing.empty() ? 0 : failing.at(0).lost;
+  }
+
+  Catalog catalog_;
+  ServiceLosses losses_;
+  int64_t now_ms_ = 1'800'000'000'000;
+  bool is_watched_ = false;
+};
+
+TEST_F(ServiceLossesTest, ADeadServiceCountsForAsLongAsItIsWatched) {
+  Crash("a");
+  Crash("b");
+  EXPECT_EQ(LostAfter(1), 0U);
+  is_watched_ = true;
+  EXPECT_EQ(LostAfter(3600), 2U);
+  EXPECT_EQ(LostAfter(int64_t{72} * 3600), 2U);
+  is_watched_ = false;
+  EXPECT_EQ(LostAfter(10), 2U);
+  EXPECT_EQ(LostAfter(30), 0U);
+  EXPECT_FALSE(losses_.empty());
+  LostAfter(int64_t{24} * 3600);
+  EXPECT_TRUE(losses_.empty());
+}
+
+TEST_F(ServiceLossesTest, OnlyRepeatedLookupsShowACaller) {
+  Crash("a");
+  LostAfter(1);
+  losses_.OnLookup("default", "web", now_ms_);
+  EXPECT_EQ(LostAfter(600), 0U);
+  losses_.OnLookup("default", "web", now_ms_);
+  EXPECT_EQ(LostAfter(30), 0U);
+  losses_.OnLookup("default", "web", now_ms_);
+  EXPECT_EQ(LostAfter(1), 1U);
+  EXPECT_EQ(LostAfter(180), 0U);
+}
+
+TEST_F(ServiceLossesTest, ASuccessorOrADeregistrationEndsALoss) {
+  is_watched_ = true;
+  for (const char* id : {"a", "b", "c"}) Crash(id);
+  Tell(v1::ServiceEvent::KIND_REGISTERED, "new", v1::INSTANCE_STATE_STARTING, false);
+  Tell(v1::ServiceEvent::KIND_REMOVED, "new", v1::INSTANCE_STATE_UNSPECIFIED, false);
+  EXPECT_EQ(LostAfter(1), 3U);
+  Tell(v1::ServiceEvent::KIND_REMOVED, "c", v1::INSTANCE_STATE_UNSPECIFIED, false);
+  EXPECT_EQ(LostAfter(1), 2U);
+  Tell(v1::ServiceEvent::KIND_REGISTERED, "new", v1::INSTANCE_STATE_PASSING, false);
+  EXPECT_EQ(LostAfter(1), 1U);
+}
+
+}  // namespace
+
+}  // namespace cairn::server
