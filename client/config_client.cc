@@ -74,6 +74,10 @@ absl::StatusOr<v1::EditDraftResponse> ConfigClient::EditDraft(const v1::EditDraf
   return Call(CallKind::kWrite, &v1::Config::Stub::EditDraft, request);
 }
 
+absl::StatusOr<v1::RejectDraftResponse> ConfigClient::RejectDraft(const v1::RejectDraftRequest& request) {
+  return Call(CallKind::kWrite, &v1::Config::Stub::RejectDraft, request);
+}
+
 absl::StatusOr<v1::DiscardDraftResponse> ConfigClient::DiscardDraft(const v1::DiscardDraftRequest& request) {
   return Call(CallKind::kWrite, &v1::Config::Stub::DiscardDraft, request);
 }

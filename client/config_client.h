@@ -45,6 +45,7 @@ class ConfigClient {
 
   // --- Changing ---
   absl::StatusOr<v1::EditDraftResponse> EditDraft(const v1::EditDraftRequest& request);
+  absl::StatusOr<v1::RejectDraftResponse> RejectDraft(const v1::RejectDraftRequest& request);
   absl::StatusOr<v1::DiscardDraftResponse> DiscardDraft(const v1::DiscardDraftRequest& request);
   absl::StatusOr<v1::RebaseDraftResponse> RebaseDraft(const v1::RebaseDraftRequest& request);
   absl::StatusOr<v1::PublishResponse> Publish(const v1::PublishRequest& request);

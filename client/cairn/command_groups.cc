@@ -9,6 +9,7 @@
 #include "client/cli/cluster/commands.h"
 #include "client/cli/config/commands.h"
 #include "client/cli/doctor/commands.h"
+#include "client/cli/events/commands.h"
 #include "client/cli/gossip/commands.h"
 #include "client/cli/keys/commands.h"
 #include "client/cli/migrate/commands.h"
@@ -34,6 +35,7 @@ void AddCommandGroups(CLI::App& app, Action* action, absl::FunctionRef<bool(std:
       {AddConfigCommands, {"config"}},
       {apply::AddApplyCommand, {"apply"}},
       {apply::AddExportCommand, {"export"}},
+      {AddEventCommands, {"events"}},
       {AddXdsCommands, {"xds"}},
       {AddZooKeeperCommands, {"zookeeper"}},
       {agent::AddAgentCommand, {"agent"}},

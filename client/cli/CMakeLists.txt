@@ -1,10 +1,12 @@
 # What several groups of commands use.
-cairn_library(cairn_cli UNOPTIMISED SOURCES arguments.cc completion.cc old_cluster.cc LINK cairn_replace_file cairn_terminal)
+cairn_library(cairn_cli UNOPTIMISED SOURCES arguments.cc completion.cc old_cluster.cc time_range.cc
+  LINK cairn_replace_file cairn_terminal)
 
 # Each group of commands is one folder. client/cairn/command_groups.cc lists the groups.
 add_subdirectory(backup)
 add_subdirectory(cluster)
 add_subdirectory(config)
+add_subdirectory(events)
 add_subdirectory(gossip)
 add_subdirectory(keys)
 add_subdirectory(migrate)

@@ -87,7 +87,7 @@ absl::StatusOr<v1::ConfigClientIdentity> ConfigClientArguments::Parse() const {
 
 void AddPublication(CLI::App& command, PublicationArguments* arguments) {
   AddAuthor(command, &arguments->author);
-  command.add_option("-m,--comment", arguments->comment, "Why, as the history shows it");
+  command.add_option("-m,--comment", arguments->comment, "Why, as the history and a reviewer see it");
   command.add_option("--base", arguments->base,
                      "Only if this release is current; 0: only if there is none yet");
   command.add_flag("--force", arguments->force, "Publish it even if it fails a check, such as its schema");
@@ -103,8 +103,7 @@ void AddEdit(CLI::App& command, EditArguments* arguments) {
   AddPublication(command, &arguments->publication);
   CLI::Option* draft =
       command.add_option("--draft", arguments->draft, "Put it into this draft instead of publishing it");
-  for (const char* option :
-       {"--comment", "--base", "--force", "--abort-rollout", "--dry-run", "--emergency"}) {
+  for (const char* option : {"--base", "--force", "--abort-rollout", "--dry-run", "--emergency"}) {
     draft->excludes(command.get_option(option));
   }
 }
@@ -195,6 +194,7 @@ int PrintDraft(Session& session, const v1::EditDraftResponse& response) {
     session.out() << "draft " << Printable(draft.draft()) << " of " << Printable(draft.namespace_()) << ": "
                   << draft.edits() << (draft.edits() == 1 ? " item" : " items")
                   << " changed, on top of release " << draft.base() << '\n';
+    if (draft.has_rejection()) session.out() << RejectionText(draft) << '\n';
   }
   return kExitOk;
 }

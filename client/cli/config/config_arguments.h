@@ -88,6 +88,7 @@ void AddConfigGuard(CLI::App& config, Action* action);
 void AddDraftRebase(CLI::App& draft, Action* action);
 void AddConfigReencrypt(CLI::App& config, Action* action);
 void AddConfigProtections(CLI::App& config, Action* action);  // protect, unprotect, protections
+void AddDraftReview(CLI::App& draft, Action* action);
 void AddWaitingDrafts(CLI::App& draft, Action* action);
 
 }  // namespace cairn::client

@@ -112,10 +112,11 @@ int ShowWaitingDrafts(Session& session) {
                        {"more", response->more()}});
     return kExitOk;
   }
-  Table table({"NAMESPACE", "DRAFT", ">ITEMS", "EDITED", "EDITORS"});
+  Table table({"NAMESPACE", "DRAFT", ">ITEMS", "EDITED", "EDITORS", "COMMENT"});
   for (const v1::ConfigDraft& each : response->drafts()) {
     table.Add({Printable(each.namespace_()), Printable(each.draft()), absl::StrCat(each.edits()),
-               TimeText(each.time_ms()), Cell(absl::StrJoin(each.editors(), ", "))});
+               TimeText(each.time_ms()), Cell(absl::StrJoin(each.editors(), ", ")),
+               each.has_comment() ? Cell(each.comment()) : "-"});
   }
   table.Print(session.out());
   if (response->more()) session.Note("older drafts wait too");

@@ -297,7 +297,8 @@ int Describe(Session& session, const NamespaceArguments& arguments) {
   for (const v1::ConfigDraft& draft : response->drafts()) {
     out << "draft      " << Printable(draft.draft()) << ", " << draft.edits()
         << " items changed, on top of release " << draft.base() << ", by "
-        << (draft.author().empty() ? "-" : Printable(draft.author())) << '\n';
+        << (draft.author().empty() ? "-" : Printable(draft.author()))
+        << (draft.has_rejection() ? "; " + RejectionText(draft) : "") << '\n';
   }
   if (response->has_rollout()) {
     out << '\n';

@@ -48,20 +48,28 @@ int ListDrafts(Session& session, const DraftArguments& arguments) {
         {{"header", ToJson(response->header())}, {"drafts", ConfigListToJson(response->drafts())}});
     return kExitOk;
   }
-  Table table({"DRAFT", ">BASE", ">ITEMS", ">SIZE", "EDITED", "AUTHOR"});
+  Table table({"DRAFT", ">BASE", ">ITEMS", ">SIZE", "EDITED", "AUTHOR", "COMMENT"});
   for (const v1::ConfigDraft& each : response->drafts()) {
     table.Add({Printable(each.draft()), absl::StrCat(each.base()), absl::StrCat(each.edits()),
                FormatBytes(static_cast<int64_t>(each.bytes())), TimeText(each.time_ms()),
-               each.author().empty() ? "-" : Cell(each.author())});
+               each.author().empty() ? "-" : Cell(each.author()),
+               each.has_rejection() ? RejectionText(each)
+               : each.has_comment() ? Cell(each.comment())
+                                    : "-"});
   }
   table.Print(session.out());
   return kExitOk;
 }
 
 void PrintWayToRelease(Session& session, const v1::GetDraftResponse& found) {
-  if (!found.has_demands()) return;
   const v1::ConfigDraft& draft = found.draft();
   std::ostream& out = session.out();
+  if (draft.has_rejection()) {
+    out << "next: edit the draft, or ask again with cairn config draft comment "
+        << Printable(draft.namespace_()) << ' ' << Printable(draft.draft()) << " -m REASON\n";
+    return;
+  }
+  if (!found.has_demands()) return;
   out << "protected " << DemandsText(found.demands()) << '\n';
   v1::DescribeConfigRequest request;
   request.set_namespace_(draft.namespace_());
@@ -111,6 +119,8 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
                 << draft.revision() << '\n';
   if (draft.editors_size() > 1 || (response->has_demands() && !draft.editors().empty()))
     session.out() << "editors: " << Printable(absl::StrJoin(draft.editors(), ", ")) << '\n';
+  if (draft.has_comment()) session.out() << "comment: " << Printable(draft.comment()) << '\n';
+  if (draft.has_rejection()) session.out() << RejectionText(draft) << '\n';
   if (arguments.items) {
     PrintItems(session.out(), {response->items().begin(), response->items().end()});
     return kExitOk;
@@ -214,6 +224,7 @@ void AddDraft(CLI::App& config, Action* action) {
   AddAuthor(*draft->get_subcommand("restart"), &restarted->author);
   AddYes(*draft->get_subcommand("restart"), &restarted->yes);
   AddDraftRebase(*draft, action);
+  AddDraftReview(*draft, action);
   AddWaitingDrafts(*draft, action);
 }
 

@@ -183,12 +183,22 @@ Json ToJson(const v1::ConfigRelease& release) {
   return json;
 }
 
+std::string RejectionText(const v1::ConfigDraft& draft) {
+  const v1::DraftRejection& rejection = draft.rejection();
+  return absl::StrCat("turned down", rejection.author().empty() ? "" : " by " + Printable(rejection.author()),
+                      ": ", Printable(rejection.reason()));
+}
+
 Json ToJson(const v1::ConfigDraft& draft) {
   Json json = {
       {"namespace", draft.namespace_()}, {"draft", draft.draft()},     {"base", draft.base()},
       {"author", draft.author()},        {"time_ms", draft.time_ms()}, {"revision", draft.revision()},
       {"edits", draft.edits()},          {"bytes", draft.bytes()}};
   for (const std::string& editor : draft.editors()) json["editors"].push_back(BytesToJson(editor));
+  if (draft.has_comment()) json["comment"] = draft.comment();
+  if (const v1::DraftRejection& rejection = draft.rejection(); draft.has_rejection())
+    json["rejection"] = {
+        {"author", rejection.author()}, {"reason", rejection.reason()}, {"time_ms", rejection.time_ms()}};
   return json;
 }
 

@@ -74,6 +74,9 @@ void PrintRestarts(std::ostream& out, const std::string& name_space,
 // How far a rollout is: "step 1 of 3: 5 of 9 applied, 1 rejected, 2 silent, 0 lost; next step in 7m".
 std::string ProgressText(const v1::Rollout& rollout);
 
+// "turned down by bob: REASON". The draft must have a rejection.
+std::string RejectionText(const v1::ConfigDraft& draft);
+
 }  // namespace cairn::client
 
 #endif  // CAIRN_CLIENT_CLI_CONFIG_CONFIG_TEXT_H_

@@ -137,6 +137,7 @@ int ApplyEdit(Session& session, const EditArguments& arguments, const v1::Config
     request.set_namespace_(publication.name_space);
     request.set_draft(arguments.draft);
     request.set_author(publication.author);
+    if (!publication.comment.empty()) request.set_comment(publication.comment);
     ConfigClient config(session.client());
     const auto response = EditInParts(config, request, edit);
     if (response.ok()) return PrintDraft(session, *response);

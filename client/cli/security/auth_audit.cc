@@ -72,7 +72,8 @@ void AddAuthAuditCommand(CLI::App& auth, Action* action) {
   const auto arguments = std::make_shared<AuditArguments>();
   CLI::App* command = auth.add_subcommand("audit", "Show the newest audit events of all members");
   command->footer(
-      "The newest event comes first. Each member keeps 1,000 events in memory until it restarts.\n\n"
+      "The newest event comes first. It lists up to 1,000 of each member, and cairn events --kind audit "
+      "finds older ones.\n\n"
       "Examples:\n"
       "  cairn --user root auth audit --limit 20\n"
       "  cairn --user root -o json auth audit | jq '.events[] | select(.result != \"ok\")'");

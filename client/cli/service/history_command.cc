@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/service/service_arguments.h"
+#include "client/cli/time_range.h"
 #include "client/registry_client.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/service_text.h"
@@ -26,7 +27,8 @@ constexpr int64_t kDayMs = 86'400'000;
 
 struct ServiceHistoryArguments {
   ServiceArguments service;
-  std::string id, address, since, until;
+  std::string id, address;
+  TimeRangeArguments times;
   uint32_t limit = 200;
   bool stale = false;
 };
@@ -47,26 +49,6 @@ std::string MomentText(int64_t ms, int64_t now_ms) {
   return absl::StrCat(UtcText(ms, now_ms), " UTC, ", ms > now_ms ? "in " + span : span + " ago");
 }
 
-// Returns 0 for an empty text.
-absl::StatusOr<int64_t> ParseMoment(const char* flag, const std::string& text) {
-  if (text.empty()) return 0;
-  if (const absl::Duration ago = PeriodOrZero(text); ago > absl::ZeroDuration())
-    return std::max<int64_t>(absl::ToUnixMillis(absl::Now() - ago), 1);
-  for (const char* format : {"%Y-%m-%dT%H:%M:%E*S%Ez", "%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M",
-                             "%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d"}) {
-    if (absl::Time time; absl::ParseTime(format, text, &time, nullptr))
-      return std::max<int64_t>(absl::ToUnixMillis(time), 1);
-  }
-  // A time without a date is the last such time.
-  for (const char* format : {"%H:%M:%S", "%H:%M"}) {
-    const int64_t now_ms = absl::ToUnixMillis(absl::Now());
-    if (absl::Time time; absl::ParseTime(format, text, &time, nullptr))
-      return now_ms - (now_ms - absl::ToUnixMillis(time)) % kDayMs;
-  }
-  return absl::InvalidArgumentError(
-      absl::StrCat(flag, " takes an age like 30m, 12h or 7d, or a time in UTC like '2027-01-04 02:10'"));
-}
-
 std::string KindName(const Event& event) {
   switch (event.kind()) {
     case Event::KIND_REGISTERED:
@@ -83,6 +65,8 @@ std::string KindName(const Event& event) {
       return "held";
     case Event::KIND_REMOVED:
       return "removed";
+    case Event::KIND_FLOOD:
+      return "flood";
     default:
       return "changed";
   }
@@ -99,8 +83,11 @@ std::string EventWord(const Event& event) {
 }
 
 std::string CauseText(const Event& event) {
-  if (event.user().empty()) return event.cause().empty() ? "-" : Printable(event.cause());
-  return Printable(absl::StrCat("by ", event.user(), event.cause().empty() ? "" : ": ", event.cause()));
+  const std::string cause =
+      event.user().empty()
+          ? event.cause()
+          : absl::StrCat("by ", event.user(), event.cause().empty() ? "" : ": ", event.cause());
+  return cause.empty() ? "-" : Printable(cause);
 }
 
 Json EventToJson(const Event& event) {
@@ -116,6 +103,7 @@ Json EventToJson(const Event& event) {
                {"user", event.user()},
                {"healthy", event.healthy()},
                {"instances", event.instances()}};
+  if (event.has_caller_address()) json["caller_address"] = event.caller_address();
   if (event.state() != v1::INSTANCE_STATE_UNSPECIFIED) json["state"] = StateName(event.state());
   if (event.previous_state() != v1::INSTANCE_STATE_UNSPECIFIED)
     json["previous_state"] = StateName(event.previous_state());
@@ -124,8 +112,8 @@ Json EventToJson(const Event& event) {
 
 void PrintEvents(Session& session, const v1::ServiceHistoryResponse& history, bool names_services) {
   Table table = names_services
-                    ? Table({"TIME", "NAMESPACE", "SERVICE", "INSTANCE", "ADDRESS", "EVENT", "CAUSE"})
-                    : Table({"TIME", "INSTANCE", "ADDRESS", "EVENT", "CAUSE"});
+                    ? Table({"TIME", "NAMESPACE", "SERVICE", "INSTANCE", "ADDRESS", "EVENT", "CAUSE", "FROM"})
+                    : Table({"TIME", "INSTANCE", "ADDRESS", "EVENT", "CAUSE", "FROM"});
   // One old event gives all rows a date, so that they stay aligned.
   const bool has_dates = UtcText(history.events(0).time_ms(), history.now_ms()).size() > 8;
   for (const Event& event : history.events()) {
@@ -133,7 +121,9 @@ void PrintEvents(Session& session, const v1::ServiceHistoryResponse& history, bo
         UtcText(event.time_ms(), has_dates ? 0 : event.time_ms()),
         event.id().empty() ? "-" : Printable(event.id()),
         event.id().empty() ? "-" : Printable(meaning::AddressWithPort(event.address(), event.port())),
-        EventWord(event), CauseText(event)};
+        EventWord(event),
+        CauseText(event),
+        event.has_caller_address() ? Printable(event.caller_address()) : "-"};
     if (names_services)
       row.insert(row.begin() + 1, {Printable(event.namespace_()), Printable(event.service())});
     table.Add(std::move(row));
@@ -153,13 +143,10 @@ absl::StatusOr<v1::ServiceHistoryRequest> HistoryRequestOf(const ServiceHistoryA
     request.set_address(wanted.address());
     request.set_port(meaning::MainPortOf(wanted));
   }
-  const absl::StatusOr<int64_t> since = ParseMoment("--since", arguments.since);
-  if (!since.ok()) return since.status();
-  const absl::StatusOr<int64_t> until = ParseMoment("--until", arguments.until);
-  if (!until.ok()) return until.status();
-  if (*until != 0 && *until < *since) return absl::InvalidArgumentError("--until must be later than --since");
-  request.set_since_ms(*since);
-  request.set_until_ms(*until);
+  const absl::StatusOr<TimeRangeArguments::Range> times = arguments.times.Parse();
+  if (!times.ok()) return times.status();
+  request.set_since_ms(times->since_ms);
+  request.set_until_ms(times->until_ms);
   request.set_limit(arguments.limit);
   request.mutable_read()->set_stale(arguments.stale);
   return request;
@@ -229,6 +216,7 @@ void NoteLastEvent(Session& session, const ServiceArguments& service, const std:
   const Event& last = history->events(0);
   session.Note(absl::StrCat(Printable(last.id()), " was removed at ",
                             MomentText(last.time_ms(), history->now_ms()), ": ", CauseText(last),
+                            last.has_caller_address() ? ", from " + Printable(last.caller_address()) : "",
                             ". See cairn service history"));
 }
 
@@ -278,9 +266,7 @@ void AddServiceHistory(CLI::App& service, Action* action) {
       ->description("The namespace; when left out, 'default' with a service, and all without one");
   command->add_option("--id", arguments->id, "Only the instance with this id");
   command->add_option("--address", arguments->address, "Only instances at HOST, HOST:PORT or [IPV6]:PORT");
-  command->add_option("--since", arguments->since,
-                      "From this age or time on, as in 12h or '2027-01-04 02:00'");
-  command->add_option("--until", arguments->until, "Up to this age or time");
+  arguments->times.AddTo(*command);
   command->add_option("--limit", arguments->limit, "Only so many of the newest events")
       ->check(CLI::Range(1U, 2000U))
       ->capture_default_str();
