@@ -139,6 +139,12 @@ max-expiry-delay: 1m
 # The tenant of Mimir or Cortex.
 # prometheus-tenant:
 
+# --- Events ---
+# A YAML file with the webhooks that get events. Give all members the same one.
+# receivers-file:
+# Where the alerts link to: a copy of cairn's source with its folder docs. By default, the member serves those pages.
+# runbook-url:
+
 # --- Logging ---
 # debug, info, warn or error
 log-level: info

@@ -648,6 +648,23 @@ paths:
               schema: {$ref: '#/components/schemas/DiscardDraftResponse'}
         default:
           $ref: '#/components/responses/Error'
+  /v1/config/reject-draft:
+    post:
+      summary: "Turns a draft down with a reason. Nobody can publish it until its next edit."
+      operationId: rejectDraft
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/RejectDraftRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RejectDraftResponse'}
+        default:
+          $ref: '#/components/responses/Error'
   /v1/config/rebase-draft:
     post:
       summary: "Moves a draft's edits onto the current release. An open conflict gives 409."
@@ -1262,6 +1279,7 @@ components:
         author: {type: string, description: "Who edits. The caller's user replaces it while authentication is on. Up to 128 bytes."}
         restart: {type: boolean, description: "Begin the draft anew on top of the current release."}
         seen: {description: "If set, the call fails with 409 when the edit would replace a change of an item that the caller has not seen.", allOf: [{$ref: '#/components/schemas/ConfigSeen'}]}
+        comment: {type: string, description: "If set, it replaces the draft's comment. Up to 4096 bytes."}
     ConfigSeen:
       type: object
       properties:
@@ -1279,6 +1297,28 @@ components:
         edits: {type: integer, minimum: 0, description: "Items that it sets or removes."}
         bytes: {type: string, format: uint64, description: "Of its edits' keys and values; at most twice what a release may have."}
         editors: {type: array, items: {type: string}, description: "All who have edited it. Empty if they are unknown."}
+        comment: {type: string, description: "Why its editors want it. Its release gets this comment, unless the publisher writes one."}
+        rejection: {$ref: '#/components/schemas/DraftRejection'}
+    DraftRejection:
+      type: object
+      description: A reviewer has turned the draft down since its last edit.
+      properties:
+        author: {type: string}
+        reason: {type: string}
+        timeMs: {type: string, format: int64}
+    RejectDraftRequest:
+      type: object
+      properties:
+        namespace: {type: string}
+        draft: {type: string, description: "Empty = \"draft\"."}
+        reason: {type: string, description: "What the editors should know. Required; up to 4096 bytes."}
+        author: {type: string}
+        draftRevision: {type: string, format: int64, description: "If not 0, the call fails with 409 unless the draft has this revision."}
+    RejectDraftResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/ConfigHeader'}
+        draft: {$ref: '#/components/schemas/ConfigDraft'}
     EditDraftResponse:
       type: object
       properties:

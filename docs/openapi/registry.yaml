@@ -1403,13 +1403,14 @@ components:
         id: {type: string, description: "Empty if the event sums up the waits of many instances."}
         address: {type: string}
         port: {type: integer, minimum: 0}
-        kind: {type: string, enum: [KIND_UNSPECIFIED, KIND_REGISTERED, KIND_REPLACED, KIND_CHANGED, KIND_EDITED, KIND_WAITS, KIND_RELEASED, KIND_HELD, KIND_REMOVED]}
+        kind: {type: string, enum: [KIND_UNSPECIFIED, KIND_REGISTERED, KIND_REPLACED, KIND_CHANGED, KIND_EDITED, KIND_WAITS, KIND_RELEASED, KIND_HELD, KIND_REMOVED, KIND_FLOOD]}
         state: {$ref: '#/components/schemas/InstanceState'}
         previousState: {$ref: '#/components/schemas/InstanceState'}
         cause: {type: string, description: "Why, for people."}
         user: {type: string, description: "Empty without a login, and for expiries and checks."}
         healthy: {type: integer, minimum: 0, description: "Of the service, after the event."}
         instances: {type: integer, minimum: 0}
+        callerAddress: {type: string, description: "The IP address from which the change came. Not set for expiries and checks."}
     ServiceHistoryRequest:
       type: object
       properties:

@@ -121,5 +121,5 @@ monitoring:
   # A ConfigMap that Grafana's sidecar loads.
   dashboard: false
   labels: {}  # for these objects
-  # Where your copy of cairn's source is served. The alerts' links to the manual begin with it.
+  # Where your copy of cairn's source is served. The alerts' links to the manual begin with it, or else lead to a member.
   sourceUrl: ""

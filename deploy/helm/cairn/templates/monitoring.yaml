@@ -25,7 +25,7 @@ spec:
   {{- /* The operator names a PodMonitor's job NAMESPACE/NAME. */}}
   {{- $rules := .Files.Get "monitoring/alerts.yaml" | replace `job=~".*cairn.*"` (printf `job="%s/%s"` .Release.Namespace $name) }}
   {{- with .Values.monitoring.sourceUrl }}
-  {{- $rules = replace "runbook_url: docs/" (printf "runbook_url: %s/docs/" (trimSuffix "/" .)) $rules }}
+  {{- $rules = replace `{{ range query "cairn:runbooks" }}{{ .Labels.url }}/{{ end }}` (printf "%s/" (trimSuffix "/" .)) $rules }}
   {{- end }}
   groups: {{ (fromYaml $rules).groups | toYaml | nindent 4 }}
 {{- end }}
