@@ -39,7 +39,7 @@ WATCH_DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission
 
 _PROTOS = """
     etcd/rpc etcd/auth etcd/lock etcd/election
-    cairn/v1/access cairn/v1/admin cairn/v1/registry cairn/v1/config cairn/v1/xds cairn/v1/zookeeper
+    cairn/v1/access cairn/v1/admin cairn/v1/registry cairn/v1/config cairn/v1/events cairn/v1/xds cairn/v1/zookeeper
 """
 
 

@@ -77,6 +77,7 @@ CALLS = {
     "EditDraft": ("config/edit-draft", "config draft", {"edit": setting("b")}),
     "GetDraft": ("config/draft", "config draft", {}),
     "RebaseDraft": ("config/rebase-draft", "config draft", {}),
+    "RejectDraft": ("config/reject-draft", "config publish", {"reason": "no"}),
     "DiscardDraft": ("config/discard-draft", "config draft", {}),
     "Publish": ("config/publish", "config publish", {"draft": "draft"}),
     "Rollback": ("config/rollback", "config publish", {}),

@@ -9,6 +9,7 @@ import yaml
 from harness import prometheus, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import Caller, change
+from harness.receivers import Receiver, write_receivers
 from harness.tls import PATIENCE, TlsCluster
 
 MONITORING = SOURCE_ROOT / "deploy/helm/cairn/monitoring"
@@ -27,7 +28,8 @@ def test_a_live_member_has_every_metric_and_label_that_they_name(server, cli, tm
         if found[0] != "up"
     }
     assert len(selectors) > 30
-    with TlsCluster(server) as cluster:
+    (tmp_path / "hooks").mkdir()
+    with TlsCluster(server, flags=[write_receivers(tmp_path / "hooks", Receiver())]) as cluster:
         leader = cluster.leader()
         login = [
             "--endpoints",
@@ -49,7 +51,7 @@ def test_a_live_member_has_every_metric_and_label_that_they_name(server, cli, tm
                 assert any(wanted <= set(labels) for labels in samples.get(name, {})), f"{name}{{{matchers}}}"
             return True
 
-        with subprocess.Popen([cli, *login, "backup", "run", tmp_path], stderr=subprocess.DEVNULL) as backup:
+        with subprocess.Popen([cli, *login, "backup", "run", tmp_path / "backup"], stderr=subprocess.DEVNULL) as backup:
             try:
                 wait_until(has_all, PATIENCE, "all metrics", every=0.2)
             finally:
@@ -58,7 +60,7 @@ def test_a_live_member_has_every_metric_and_label_that_they_name(server, cli, tm
 
 def test_each_alert_links_to_a_section_of_the_manual():
     for rule in RULES:
-        page, _, anchor = rule["annotations"]["runbook_url"].partition("#")
+        page, _, anchor = rule["annotations"]["runbook_url"].rpartition("}}")[2].partition("#")
         headings = re.findall(r"^#+ (.*)", (SOURCE_ROOT / page).read_text(), re.MULTILINE)
         assert anchor in [re.sub(r"[^\w -]", "", each).lower().replace(" ", "-") for each in headings], rule["alert"]
 

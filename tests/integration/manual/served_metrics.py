@@ -8,6 +8,7 @@ from harness.auth import Caller, add_user, ask_http, change, fixed_token
 from harness.cluster import free_port
 from harness.gossip import Pool
 from harness.logins import SECONDS, client_of
+from harness.receivers import Receiver, write_receivers
 from harness.tls import TlsCluster
 
 
@@ -39,6 +40,7 @@ def member_metrics(cairnd):
     names = set(re.findall(r'[(,=]\s*"((?:cairn|etcd|grpc|process|os)_[a-z_]+)"[,;]\s*(?:const [^"]*)?"', sources))
     with TlsCluster(cairnd, 2, ["--election-timeout=5000"], start=False) as cluster:
         for member in cluster.members:
+            member.command.append(write_receivers(cluster.directory, Receiver()))
             member.set_flags(
                 listen_dns_urls=f"dns://127.0.0.1:{free_port()}",
                 listen_zookeeper_urls=f"zks://127.0.0.1:{free_port()}",

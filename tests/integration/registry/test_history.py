@@ -182,18 +182,9 @@ def test_the_history_outlasts_a_rolling_restart_a_lag_and_a_lost_member(server, 
             return list(answer.events), answer.complete_since_ms
 
         def await_copy(member):
-            """The member copies from one other member, and keeps the earlier time of each event."""
-
-            def is_copy_of(source):
-                (own, own_reach), (other, reach) = history_at(member), history_at(source)
-                return (
-                    own_reach <= reach
-                    and len(own) == len(other)
-                    and all(a.time_ms <= b.time_ms for a, b in zip(own, other, strict=True))
-                )
-
-            others = [each for each in range(3) if each != member]
-            wait_until(lambda: any(map(is_copy_of, others)), PATIENCE, f"the history at member {member}", 0.2)
+            """Each member has the time of the command, however late it applies it."""
+            other = (member + 1) % 3
+            wait_until(lambda: history_at(member)[0] == history_at(other)[0], PATIENCE, "the same history", 0.2)
 
         register(cluster, "web", range(30), ttl_s=3)
         wait_until(lambda: sum(kind == "waits" for kind, _ in story(cairn, "web")) >= 30, PATIENCE, "the waits", 0.2)
@@ -228,12 +219,14 @@ def test_a_single_member_does_not_date_old_changes_to_its_restart(server, cli):
         cairn = client_of(cli, cluster)
         register(cluster, "web", range(3))
         registered = cairn.json("service", "status", "web", "1")["times"]["registered_ms"]
+        killed_ms = time.time() * 1000
         cluster.members[0].kill()
         cluster.start()
-        history = cairn.json("service", "history", "web", code=3)
-        assert history["complete_since_ms"] > registered
+        history = cairn.json("service", "history", "web")
+        assert len(history["events"]) == 3
+        assert all(registered <= each["time_ms"] <= killed_ms for each in history["events"])
         times = cairn.json("service", "status", "web", "1")["times"]
-        assert times["registered_ms"] == times["state_since_ms"] == registered
+        assert times["registered_ms"] == registered <= times["state_since_ms"] <= killed_ms
 
 
 def test_events_name_the_user_and_only_what_the_caller_may_read(server, cli):
@@ -335,10 +328,11 @@ def test_a_failed_instance_does_not_return_by_a_newcomers_answer(server, cli):
         ports[0].register("dead0")
         ports[0].await_check("dead0", passes=True)
 
+        before = events(cairn, "dead1")
         cluster.members[0].kill()
         cluster.start()
         wait_until(lambda: metric_total(cluster.members[0], "cairn_health_check_runs_total") > 48, PATIENCE, "new runs")
-        assert events(cairn, "dead1") == []
+        assert events(cairn, "dead1") == before
         ports[1].await_check("dead1", passes=False)
         for port in ports:
             port.socket.close()

@@ -1,0 +1,182 @@
+"""Services, rollouts and drafts that need a person: in metrics, in cairn doctor and in a chat."""
+
+import re
+
+import pytest
+from harness import prometheus
+from harness.api import SOURCE_ROOT
+from harness.auth import AuthCluster, ask_http, fixed_token, grant, secured
+from harness.consul import ConsulApi
+from harness.logins import client_of
+from harness.protections import edit_of
+from harness.receivers import Receiver, write_receivers
+from harness.waiting import despite_elections, wait_until
+
+PATIENCE = 90
+FLAGS = ["--election-timeout=1000"]
+
+
+@pytest.fixture(scope="module")
+def chat():
+    with Receiver() as receiver:
+        yield receiver
+
+
+@pytest.fixture(scope="module")
+def cluster(server, chat, tmp_path_factory):
+    with AuthCluster(server, flags=[*FLAGS, write_receivers(tmp_path_factory.mktemp("hooks"), chat)]) as running:
+        yield running
+
+
+def troubles(member, token=None):
+    headers = {"Authorization": f"Bearer {token}"} if token else {}
+    series = prometheus.parse(ask_http(member.endpoint, "GET", "/metrics", headers=headers)[2])["cairn_troubles"]
+    return {(dict(labels)["kind"], dict(labels)["name"]): value for labels, value in series.items() if value}
+
+
+def await_trouble(member, kind, name):
+    wait_until(lambda: (kind, name) in troubles(member), PATIENCE, f"{kind} of {name}", 0.2)
+
+
+def register(caller, service, ids, **fields):
+    instances = [{"service": service, "id": each, "address": f"host-{each}", **fields} for each in ids]
+    despite_elections(lambda: caller.Registry.Register(instances=instances))
+
+
+def report(caller, service, ids, state="INSTANCE_STATE_CRITICAL"):
+    caller.Registry.Heartbeat(heartbeats=[{"instance": {"service": service, "id": each}, "state": state} for each in ids])
+
+
+def await_removal(caller, service):
+    wait_until(lambda: not caller.Registry.ListServices(prefix=service).services, PATIENCE, "the removal", 0.2)
+
+
+def test_planned_ends_raise_nothing_and_a_failed_majority_does(cli, cluster):
+    cairn, root, member = client_of(cli, cluster), cluster.root, cluster.members[0]
+    names = ["stops", "drains", "by-hand", "down-then-stops", "starts", "half", "most"]
+    watches = [root.Registry.Watch.stream(service=name) for name in names]
+    register(root, "job", "a", ttl_s=2, remove_after_s=1)
+    for name in names[:4]:
+        register(root, name, "a", ttl_s=3600)
+    cairn("service", "deregister", "stops", "a")
+    cairn("service", "drain", "drains", "a")
+    cairn("service", "status", "by-hand", "a", "critical")
+    report(root, "down-then-stops", "a")
+    cairn("service", "deregister", "down-then-stops", "a")
+    ConsulApi(cluster.endpoints[0]).register("starts", Check={"TTL": "1h"})
+    register(root, "half", "ab", ttl_s=3600)
+    report(root, "half", "a")
+    await_removal(root, "job")
+    register(root, "most", "abc", ttl_s=3600)
+    report(root, "most", "ab")
+    await_trouble(member, "service-mostly-down", "default/most")
+    assert troubles(member) == {("service-mostly-down", "default/most"): 1}
+    report(root, "most", "c")
+    await_trouble(member, "service-down", "default/most")
+    register(root, "most", "xyz")
+    wait_until(lambda: not troubles(member), PATIENCE, "the end of the trouble", 0.2)
+    for watch in watches:
+        watch.cancel()
+
+
+def test_lookups_keep_a_dead_service_visible(cluster):
+    register(cluster.root, "Polled", "a", ttl_s=2, remove_after_s=1)
+    await_removal(cluster.root, "Polled")
+
+    def is_named():
+        assert ConsulApi(cluster.endpoints[0]).get("health/service/polled") == []
+        listed = cluster.root.Events.ListTroubles().troubles
+        return [(each.name, each.is_unlisted) for each in listed] == [("default/Polled", True)]
+
+    wait_until(is_named, PATIENCE, "the trouble", 0.5)
+
+
+def test_a_dead_service_is_told_once_outlasts_a_restart_and_recovers(server, cli, tmp_path):
+    with (
+        Receiver() as chat,
+        AuthCluster(server, members=3, flags=["--election-timeout=2000", write_receivers(tmp_path, chat)]) as cluster,
+    ):
+        cairn, follower = client_of(cli, cluster), (cluster.leader() + 1) % 3
+        register(cluster.root, "pricing", "ab", ttl_s=3, remove_after_s=1)
+        watch = cluster.caller(follower).Registry.Watch.stream(service="pricing")
+        await_removal(cluster.root, "pricing")
+        sentence = "Service default/pricing has no healthy instance, and has lost 2."
+        assert chat.await_post("service.down").event["text"] == sentence
+        for member in cluster.members:
+            await_trouble(member, "service-down", "default/pricing")
+        assert cairn("doctor", code=None).count(sentence) == 1
+        assert sentence in cairn("events", "troubles", code=3)
+
+        watch.cancel()
+        for member in cluster.members:
+            member.terminate()
+        cluster.start()
+        watch = cluster.caller(follower).Registry.Watch.stream(service="pricing")
+        await_trouble(cluster.members[cluster.leader()], "service-down", "default/pricing")
+        register(cluster.root, "pricing", "cd")
+        chat.await_post("service.recovered")
+        assert [each["type"] for each in chat.events()] == ["service.down", "service.recovered"]
+        assert "nothing" in cairn("events", "troubles")
+        watch.cancel()
+
+
+def test_a_rollout_is_named_while_it_waits_and_after_its_guard_has_aborted_it(cli, cluster, chat):
+    cairn, member, config = client_of(cli, cluster), cluster.members[0], cluster.root.Config
+    name, by_hand = "shop/prod/cart", "shop/prod/by-hand"
+    for each in (name, by_hand):
+        cairn("config", "set", each, "pool", "1")
+        cairn("config", "set", each, "pool", "2", "--draft", "next")
+        cairn("config", "rollout", "start", each, "next", "--step", "label:a=b", "--bake", "1h")
+    cairn("config", "rollout", "abort", by_hand)
+    await_trouble(member, "rollout-waiting", name)
+    client = {"id": "c1", "labels": {"a": "b"}}
+    watch = config.WatchConfig.stream(namespace=name, client=client)
+    version = next(watch).version
+    config.ReportConfig(namespace=name, client_id="c1", version=version, rejected=True, reason="pool=a-value is bad")
+    post = chat.await_post("rollout.aborted", name)
+    assert post.text.startswith(f"The rollout of release 2 of `{name}` was aborted in step 1 of 1 by its `guard`: ")
+    assert b"a-value" not in post.body
+    assert [each for each in troubles(member) if each[0].startswith("rollout")] == [("rollout-aborted", name)]
+    cairn("config", "set", name, "pool", "3")
+    assert ("rollout-aborted", name) not in troubles(member)
+    watch.cancel()
+
+
+def test_names_need_a_right_and_have_a_bound(server):
+    with secured(server, flags=FLAGS) as cluster:
+        root, member, ann = cluster.root, cluster.members[0], cluster.user("ann")
+        grant(root, "ann", "service read", "default", "s007")
+        grant(root, "ann", "config read", "shop", prefix=True)
+        for number in range(120):
+            register(root, f"s{number:03}", "a", ttl_s=3600)
+            report(root, f"s{number:03}", "a")
+        root.Config.Protect(protection={"scope": "shop/prod", "review": True})
+        for name in ("shop/prod/cart", "shop/test/cart"):
+            root.Config.EditDraft(namespace=name, edit=edit_of(pool=1))
+        wait_until(lambda: troubles(member) == {("service-down", ""): 120, ("draft-waiting", ""): 1}, PATIENCE, "counts")
+        assert troubles(member, "no-such-token") == troubles(member)
+        assert troubles(member, fixed_token(root, "ann")) == {
+            ("service-down", "default/s007"): 1,
+            ("service-down", ""): 119,
+            ("draft-waiting", "shop/prod/cart"): 1,
+        }
+        of_root = troubles(member, fixed_token(root, "root"))
+        assert (len(of_root), of_root["service-down", ""]) == (102, 20)
+        watches = [root.Registry.Watch.stream(service=name) for name in ("s007", "s008")]
+        wait_until(lambda: len(root.Events.ListTroubles().troubles) >= 2, PATIENCE, "the list", 0.2)
+        assert [each.name for each in ann.Events.ListTroubles().troubles] == ["default/s007"]
+        root.Config.RejectDraft(namespace="shop/prod/cart", reason="no")
+        assert ("draft-waiting", "") not in troubles(member)
+        for watch in watches:
+            watch.cancel()
+
+
+def test_a_member_serves_each_link_of_the_alerts(cluster):
+    member = cluster.members[0]
+    ((labels, _),) = prometheus.parse(ask_http(member.endpoint, "GET", "/metrics")[2])["cairn_runbooks"].items()
+    assert labels == (("url", f"http://{member.endpoint}/runbooks"),)
+    links = re.findall(r"(docs/\S+)#([\w-]+)", (SOURCE_ROOT / "deploy/helm/cairn/monitoring/alerts.yaml").read_text())
+    assert len(links) > 40
+    for page, anchor in links:
+        assert f'id="{anchor}"' in ask_http(member.endpoint, "GET", f"/runbooks/{page}")[2], page
+    assert ask_http(member.endpoint, "GET", "/runbooks/README.md")[0] == 404
