@@ -14,7 +14,9 @@ import programs
 import recorded
 
 # These files hold what members send each other outside the log. A member's Hello decides what it is sent.
-PEER_FILES = {"proto/internal/member_set.proto", "proto/internal/peer.proto", "proto/internal/snapshot.proto"}
+PEER_FILES = {f"proto/internal/{name}.proto" for name in ("journal", "member_set", "peer", "snapshot")}
+# Members of the release ask each other for these. This build neither asks nor answers, and no log or record has them.
+RETIRED = ("cairn.internal.HistoryPart", "cairn.internal.HistoryPlace", "cairn.internal.HistorySpan")
 # These messages are neither logged nor stored. Every other message of proto/internal is assumed to be.
 NOT_STORED = {
     "cairn.internal.ConfigResult",
@@ -165,6 +167,9 @@ def gate_problems(root, released):
 
 def main():
     released = recorded.read(recorded.INTERFACE) | recorded.read(recorded.INTERNAL)
+    released["internal-messages"] = {
+        line for line in released["internal-messages"] if not line.split()[1].startswith(RETIRED)
+    }
     problems = gate_problems(programs.ROOT, released)
     problems += [line for kind, now in lists().items() for line in recorded.breaks(kind, released[kind], now)]
     print(*problems, RECIPE if problems else "All fields, levels and error numbers are compatible.", sep="\n")

@@ -46,6 +46,7 @@ const (
 	Config_EditDraft_FullMethodName         = "/cairn.v1.Config/EditDraft"
 	Config_GetDraft_FullMethodName          = "/cairn.v1.Config/GetDraft"
 	Config_DiscardDraft_FullMethodName      = "/cairn.v1.Config/DiscardDraft"
+	Config_RejectDraft_FullMethodName       = "/cairn.v1.Config/RejectDraft"
 	Config_RebaseDraft_FullMethodName       = "/cairn.v1.Config/RebaseDraft"
 	Config_Publish_FullMethodName           = "/cairn.v1.Config/Publish"
 	Config_Rollback_FullMethodName          = "/cairn.v1.Config/Rollback"
@@ -88,6 +89,9 @@ type ConfigClient interface {
 	GetDraft(ctx context.Context, in *GetDraftRequest, opts ...grpc.CallOption) (*GetDraftResponse, error)
 	// Deletes a draft without publishing it.
 	DiscardDraft(ctx context.Context, in *DiscardDraftRequest, opts ...grpc.CallOption) (*DiscardDraftResponse, error)
+	// Turns a draft down with a reason. Nobody can publish it until its next edit. It needs the rights `config draft`
+	// and `config publish`.
+	RejectDraft(ctx context.Context, in *RejectDraftRequest, opts ...grpc.CallOption) (*RejectDraftResponse, error)
 	// Moves a draft's edits onto the current release. ABORTED: that release has changed the same items, and the request does
 	// not choose between the two, so the draft stays as it is.
 	RebaseDraft(ctx context.Context, in *RebaseDraftRequest, opts ...grpc.CallOption) (*RebaseDraftResponse, error)
@@ -217,6 +221,15 @@ func (c *configClient) GetDraft(ctx context.Context, in *GetDraftRequest, opts .
 func (c *configClient) DiscardDraft(ctx context.Context, in *DiscardDraftRequest, opts ...grpc.CallOption) (*DiscardDraftResponse, error) {
 	out := new(DiscardDraftResponse)
 	err := c.cc.Invoke(ctx, Config_DiscardDraft_FullMethodName, in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *configClient) RejectDraft(ctx context.Context, in *RejectDraftRequest, opts ...grpc.CallOption) (*RejectDraftResponse, error) {
+	out := new(RejectDraftResponse)
+	err := c.cc.Invoke(ctx, Config_RejectDraft_FullMethodName, in, out, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -471,6 +484,9 @@ type ConfigServer interface {
 	GetDraft(context.Context, *GetDraftRequest) (*GetDraftResponse, error)
 	// Deletes a draft without publishing it.
 	DiscardDraft(context.Context, *DiscardDraftRequest) (*DiscardDraftResponse, error)
+	// Turns a draft down with a reason. Nobody can publish it until its next edit. It needs the rights `config draft`
+	// and `config publish`.
+	RejectDraft(context.Context, *RejectDraftRequest) (*RejectDraftResponse, error)
 	// Moves a draft's edits onto the current release. ABORTED: that release has changed the same items, and the request does
 	// not choose between the two, so the draft stays as it is.
 	RebaseDraft(context.Context, *RebaseDraftRequest) (*RebaseDraftResponse, error)
@@ -549,6 +565,9 @@ func (UnimplementedConfigServer) GetDraft(context.Context, *GetDraftRequest) (*G
 }
 func (UnimplementedConfigServer) DiscardDraft(context.Context, *DiscardDraftRequest) (*DiscardDraftResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method DiscardDraft not implemented")
+}
+func (UnimplementedConfigServer) RejectDraft(context.Context, *RejectDraftRequest) (*RejectDraftResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method RejectDraft not implemented")
 }
 func (UnimplementedConfigServer) RebaseDraft(context.Context, *RebaseDraftRequest) (*RebaseDraftResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method RebaseDraft not implemented")
@@ -730,6 +749,24 @@ func _Config_DiscardDraft_Handler(srv interface{}, ctx context.Context, dec func
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ConfigServer).DiscardDraft(ctx, req.(*DiscardDraftRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Config_RejectDraft_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RejectDraftRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConfigServer).RejectDraft(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Config_RejectDraft_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConfigServer).RejectDraft(ctx, req.(*RejectDraftRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1224,6 +1261,10 @@ var Config_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DiscardDraft",
 			Handler:    _Config_DiscardDraft_Handler,
+		},
+		{
+			MethodName: "RejectDraft",
+			Handler:    _Config_RejectDraft_Handler,
 		},
 		{
 			MethodName: "RebaseDraft",
