@@ -47,7 +47,7 @@ enum class QueryKind : uint32_t {
   // The release b733c23 uses 23 and 24.
   kInstanceTimers = 25,    // an internal.InstanceKey; from a leader, "1" and an internal.InstanceTimers
   kFetchEvents = 26,       // an internal.JournalCursor.Mark; an internal.JournalPart
-  kHasNewEvents = 27,      // the internal.JournalCursor.Mark of the asker's own events; nothing
+  kHasNewEvents = 27,      // an internal.JournalNews; nothing
   kReceiverProgress = 28,  // an internal.ReceiverProgress; the same of that member
   kWantedServices = 29,    // an internal.WantedServices; nothing
 };

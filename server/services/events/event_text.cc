@@ -91,7 +91,7 @@ std::string AuthorInSentence(const v1::Event& event, Quote quote) {
   if (event.user().empty()) return from;
   if (event.type().starts_with("expiry.")) return ", which belonged to " + quote(event.user());
   // The log names the guard or the clock as the author of a rollout's own move.
-  if (event.automatic() && event.type().starts_with("rollout.")) return " by its " + quote(event.user());
+  if (event.automatic() && event.type().starts_with("rollout.")) return " by the cluster";
   return absl::StrCat(" by ", quote(event.user()), from);
 }
 

@@ -6,7 +6,7 @@
 namespace cairn::server {
 namespace {
 
-// The announcement is repeated, because a member that was away has missed it.
+// The announcement is repeated for a member that was away, is new, or has lost its last second in a crash.
 constexpr absl::Duration kAnnouncesEvery = absl::Seconds(2);
 constexpr absl::Duration kAnnouncesAfter = absl::Milliseconds(20);
 constexpr absl::Duration kLooksAtGapEvery = absl::Milliseconds(20);
@@ -100,30 +100,38 @@ void JournalExchange::AskNextInRound() {
 
 void JournalExchange::Announce() {
   announcement_.reset();
-  if (journal_.marks().Of(kernel_.self().value()) == JournalPosition()) return;
-  const std::string mark = MarkOfSource(journal_, kernel_.self().value());
+  internal::JournalNews news;
+  news.set_member_id(kernel_.self().value());
+  for (const internal::JournalCursor newest = journal_.marks().ToCursor();
+       const auto& mark : newest.marks()) {
+    if (mark.source() != journal_.cluster_id()) *news.mutable_newest()->add_marks() = mark;
+  }
+  if (!news.has_newest()) return;
   for (const raft::NodeId member : OtherMembers())
-    queries_.Ask(member, QueryKind::kHasNewEvents, mark, kJournalPartTimeLimit,
+    queries_.Ask(member, QueryKind::kHasNewEvents, news.SerializeAsString(), kJournalPartTimeLimit,
                  [](const absl::StatusOr<std::string>&) {});
 }
 
 void JournalExchange::OnAnnounced(std::string_view question) {
-  internal::JournalCursor::Mark mark;
-  if (!mark.ParseFromArray(question.data(), static_cast<int>(question.size())) ||
-      JournalPosition{mark.revision(), mark.ordinal()} <= journal_.marks().Of(mark.source()))
-    return;
-  const raft::NodeId member(mark.source());
-  if (const auto [entry, is_new] = fetching_.try_emplace(member, false); !is_new) {
-    entry->second = true;
-    return;
+  internal::JournalNews news;
+  if (!news.ParseFromArray(question.data(), static_cast<int>(question.size()))) return;
+  const raft::NodeId member(news.member_id());
+  for (const auto& mark : news.newest().marks()) {
+    const uint64_t source = mark.source();
+    if (JournalPosition{mark.revision(), mark.ordinal()} <= journal_.marks().Of(source)) continue;
+    const auto [entry, is_new] = fetching_.try_emplace(source);
+    if (is_new)
+      kernel_.loop().Post(lifetime_.Guard([this, member, source] { FetchAnnounced(member, source); }));
+    else
+      entry->second = member;
   }
-  kernel_.loop().Post(lifetime_.Guard([this, member] { FetchOwnEventsOf(member); }));
 }
 
-void JournalExchange::FetchOwnEventsOf(raft::NodeId member) {
-  Fetch(member, member.value(), [this, member] {
-    if (std::exchange(fetching_[member], false)) return FetchOwnEventsOf(member);
-    fetching_.erase(member);
+void JournalExchange::FetchAnnounced(raft::NodeId member, uint64_t source) {
+  Fetch(member, source, [this, source] {
+    if (const std::optional<raft::NodeId> next = std::exchange(fetching_[source], std::nullopt))
+      return FetchAnnounced(*next, source);
+    fetching_.erase(source);
   });
 }
 

@@ -1,7 +1,8 @@
 // Copies events between the members' journals, beside the log.
 //
-// A member tells the others when it has new events of its own, and they fetch them. After a start or a
-// snapshot, it also fetches the events of the log that it has not derived itself.
+// A member tells the others which events of each member it has, and they fetch what they lack. So the events
+// of a member outlast it. After a start or a snapshot, a member also fetches the events of the log that it
+// has not derived itself.
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      its dependencies outlive it.
@@ -48,7 +49,7 @@ class JournalExchange {
   std::vector<raft::NodeId> OtherMembers() const;
   void Announce();
   void OnAnnounced(std::string_view question);
-  void FetchOwnEventsOf(raft::NodeId member);
+  void FetchAnnounced(raft::NodeId member, uint64_t source);
   void AskNextInRound();
   // Copies the source's events from the member until it has no more, or fails.
   void Fetch(raft::NodeId member, uint64_t source, std::function<void()> done);
@@ -59,7 +60,8 @@ class JournalExchange {
   Journal& journal_;
   const std::function<bool()> has_derived_all_;
   std::optional<Round> round_;
-  std::map<raft::NodeId, bool> fetching_;  // true: the member has announced more meanwhile
+  // For each source that is being fetched, the member that has announced more of it meanwhile.
+  std::map<uint64_t, std::optional<raft::NodeId>> fetching_;
   std::map<std::pair<raft::NodeId, uint64_t>, std::unique_ptr<Timer>> pauses_;
   // A handler must answer at once, so a part from the disk waits here for its question to come again.
   std::map<std::string, std::optional<internal::JournalPart>, std::less<>> parts_;
