@@ -15,8 +15,9 @@ if(CAIRN_TESTS)
   add_test(NAME config_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config --smoke)
   add_test(NAME apply_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/apply --smoke)
   add_test(NAME spring_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/spring --smoke)
-  set_tests_properties(registry_load_smoke config_load_smoke rollout_smoke apply_smoke spring_smoke PROPERTIES TIMEOUT 120
-    RESOURCE_LOCK load LABELS "benchmarks" ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
+  add_test(NAME events_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/events --smoke)
+  set_tests_properties(registry_load_smoke config_load_smoke rollout_smoke apply_smoke spring_smoke events_smoke
+    PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks" ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
   add_test(NAME fleet_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fleet --smoke)
   add_test(NAME fleet_checks_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fleet --smoke --checks)
   set_tests_properties(fleet_smoke fleet_checks_smoke PROPERTIES TIMEOUT 300 LABELS "benchmarks")

@@ -46,7 +46,8 @@ test_packages=(
   strace faketime iproute2 nftables mount restic
 )
 toolchain_packages=(debootstrap systemd systemd-container zookeeper zookeeper-bin avahi-daemon avahi-utils dbus-daemon
-  podman podman-compose runc netavark aardvark-dns iptables prometheus 'promtool | prometheus' busybox-static libnss3-tools)
+  podman podman-compose runc netavark aardvark-dns iptables prometheus 'promtool | prometheus' prometheus-alertmanager
+  busybox-static libnss3-tools)
 # Go and Node from another source work too.
 command -v go >/dev/null || test_packages+=(golang-go)
 command -v node >/dev/null || build_packages+=(nodejs)

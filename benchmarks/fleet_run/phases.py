@@ -76,7 +76,7 @@ class Run:
         self._generator.tell(f"deploy {self._plan.replacements_per_second}")
         self._generator.wait(self._plan.deployment_seconds)
         self._generator.tell("deploy 0")
-        return {}
+        return {"cpu_seconds": self._cluster.cpu_seconds()}
 
     def release(self) -> Report:
         """Returns the slowest of three releases."""

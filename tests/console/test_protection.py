@@ -111,3 +111,20 @@ def test_a_deletion_names_the_clients_and_the_children(console, calls, watch):
     console.click("Cancel")
     console.act("Delete", {"Delete it although clients may use it": True}, confirm=name)
     assert calls.items(name) == {}
+
+
+def test_a_reviewer_turns_a_draft_down_and_its_editor_asks_again(guarded, logged_in):
+    name = "words/prod/shop"
+    with_a_draft(guarded, name, edit_of(pool=20))
+    guarded.ann.EditDraft(namespace=name, draft="next", comment="for the sale")
+    console = logged_in("bob")
+    console.expect("Drafts that wait for your review", "for the sale")
+    console.click(f"{name} next")
+    console.check_command(console.act("Turn down", {"Reason": HTML}))
+
+    console = logged_in("ann")
+    console.open("draft", namespace=name, draft="next")
+    console.expect("bob has turned it down", HTML)
+    console.check_command(console.act("Ask again", {"Reason": "the database allows 50"}))
+    console.expect_gone("bob has turned it down")
+    assert guarded.ann.GetDraft(namespace=name, draft="next").draft.comment == "the database allows 50"

@@ -74,6 +74,7 @@ split_off(zookeeper test_kazoo.py LABELS first)
 select_cases(agent_mdns "not avahi")
 integration_test(agent_mdns_avahi agent/test_mdns.py ONLY avahi LABELS packages)
 split_off(xds test_envoy.py LABELS packages)
+set_property(TEST integration_events_paging APPEND PROPERTY LABELS packages)
 split_off(zookeeper test_import_of_debian.py LABELS packages)
 integration_test(storage_churn storage/test_churn.py TIMEOUT 2400 LABELS long)
 integration_test(storage_damage_long storage/test_damage.py TIMEOUT 1800 LABELS long

@@ -74,10 +74,11 @@ CALLS = {
     # tests/integration/apply/test_older_commits.py checks these two.
     "RecordFolder": ("config/record-folder", None, {"commit": {"folder": "team", "id": "ab"}}),
     "GetFolder": ("config/folder", None, {}),
+    # This one needs two rights, which tests/integration/config/test_review.py checks.
+    "RejectDraft": ("config/reject-draft", None, {"reason": "no"}),
     "EditDraft": ("config/edit-draft", "config draft", {"edit": setting("b")}),
     "GetDraft": ("config/draft", "config draft", {}),
     "RebaseDraft": ("config/rebase-draft", "config draft", {}),
-    "RejectDraft": ("config/reject-draft", "config publish", {"reason": "no"}),
     "DiscardDraft": ("config/discard-draft", "config draft", {}),
     "Publish": ("config/publish", "config publish", {"draft": "draft"}),
     "Rollback": ("config/rollback", "config publish", {}),

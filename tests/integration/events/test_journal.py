@@ -3,6 +3,7 @@
 import json
 import shutil
 import subprocess
+import time
 
 import pytest
 from harness import zookeeper as zk
@@ -61,10 +62,10 @@ def test_the_life_of_a_configuration_is_told_without_its_values(cairn):
         f"Release 1 of {name} was published {by}: first",
         f"Draft next of {name} was edited {by}: ticket 7",
         f"{rollout} started {by}: ticket 7",
-        f"{rollout} paused in step 1 of 3 {by}.",
-        f"{rollout} resumed in step 1 of 3 {by}.",
-        f"{rollout} promoted to step 2 of 3 {by}.",
-        f"{rollout} aborted in step 2 of 3 {by}: release 3 was published instead",
+        f"{rollout} paused in step 1 of 4 {by}.",
+        f"{rollout} resumed in step 1 of 4 {by}.",
+        f"{rollout} promoted to step 2 of 4 {by}.",
+        f"{rollout} aborted in step 2 of 4 {by}: release 3 was published instead",
         f"Release 3 of {name} was published {by}.",
         f"{name} was rolled back to release 1, as release 4 {by}.",
         f"Release 5 of {name} was published {by}.",
@@ -184,7 +185,7 @@ def test_a_reader_gets_only_its_own_and_cannot_tell_that_there_is_more(server, c
 
 
 def test_all_members_have_the_same_events_after_crashes_and_a_snapshot(server, cli):
-    with secured(server, members=3, flags=["--election-timeout=2000", "--snapshot-count=20"]) as cluster:
+    with secured(server, members=3, flags=["--election-timeout=2000", "--snapshot-count=200"]) as cluster:
         late = (cluster.leader() + 1) % 3
         other, leader = (late + 1) % 3, cluster.caller(cluster.leader(), cluster.root.token)
         despite_elections(lambda: cluster.caller(late, cluster.root.token).Auth.RoleAdd(name="by-late"))
@@ -194,8 +195,14 @@ def test_all_members_have_the_same_events_after_crashes_and_a_snapshot(server, c
         leader.Registry.Register(instances=[{"service": "web", "id": "a", "address": "10.0.0.1"}])
         for number in range(300):
             publish(leader, "shop/prod/cart", number)
+        # The leader keeps the log for a member that it has heard a moment ago.
+        gone_at = time.monotonic() + 5
+        while time.monotonic() < gone_at:
+            leader.KV.Put(key=b"filler")
+        for _ in range(3000):
+            leader.KV.Put(key=b"filler")
         cluster.members[late].start()
-        cluster.members[late].await_log("snapshot")
+        cluster.members[late].await_log("the state is that of the snapshot")
 
         def common():
             journals = [journal_at(cluster, member) for member in range(3)]

@@ -134,7 +134,7 @@ def test_a_rollout_is_named_while_it_waits_and_after_its_guard_has_aborted_it(cl
     version = next(watch).version
     config.ReportConfig(namespace=name, client_id="c1", version=version, rejected=True, reason="pool=a-value is bad")
     post = chat.await_post("rollout.aborted", name)
-    assert post.text.startswith(f"The rollout of release 2 of `{name}` was aborted in step 1 of 1 by its `guard`: ")
+    assert post.text.startswith(f"The rollout of release 2 of `{name}` was aborted in step 1 of 2 by the cluster: `guard: ")
     assert b"a-value" not in post.body
     assert [each for each in troubles(member) if each[0].startswith("rollout")] == [("rollout-aborted", name)]
     cairn("config", "set", name, "pool", "3")

@@ -1,4 +1,4 @@
-"""The webhook, with real receivers. tests/packages/test_paging.py verifies the signature with its makers' library."""
+"""The webhook, with real receivers. test_paging.py verifies the signature with its makers' library."""
 
 import base64
 import hmac
