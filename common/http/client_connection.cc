@@ -275,6 +275,7 @@ awaitable<std::string> ClientConnection::ReadHead(bool for_check) {
 }
 
 awaitable<HttpAnswer> ClientConnection::Ask(std::string request, size_t body_limit) {
+  status_of_head_ = 0;
   const bool is_sent = co_await Write(std::move(request));
   if (!is_sent) co_return HttpAnswer();
   http::response_parser<http::string_body> parser;
@@ -294,6 +295,8 @@ awaitable<HttpAnswer> ClientConnection::Ask(std::string request, size_t body_lim
     }
     error = {};
     unparsed.erase(0, parser.put(asio::buffer(unparsed), error));
+    if (parser.is_header_done() || error == http::error::body_limit)
+      status_of_head_ = parser.get().result_int();
     // The parser does not limit the lines between chunks.
     if (unparsed.size() > kHeadLimit) error = http::error::header_limit;
     if (error && error != http::error::need_more) {

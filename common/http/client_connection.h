@@ -90,6 +90,8 @@ class ClientConnection {
   Async<bool> Open(const Route& route);
   // Reads at most `body_limit` bytes of body. With 0, it stops after the head.
   Async<HttpAnswer> Ask(std::string request, size_t body_limit = 0);
+  // The status of the last answer, also if Ask() has failed in its body. 0 if it had no valid head.
+  unsigned status_of_head() const { return status_of_head_; }
   // For other protocols. Read() appends to `bytes`.
   Async<bool> Write(std::string bytes);
   Async<bool> Read(std::string* bytes);
@@ -134,6 +136,7 @@ class ClientConnection {
   std::string looked_up_;
   Failure failure_;
   bool is_late_ = false;
+  unsigned status_of_head_ = 0;
   bool excuses_queued_lookups_ = false;
   std::chrono::nanoseconds excused_{};  // not yet added to the clock
   Lifetime clock_lifetime_;

@@ -48,6 +48,8 @@ MAY_READ_WALL_CLOCK = {
     "server/services/access/gatekeeper.cc",
     "server/services/access/token_ends.cc",
     "server/services/audit/audit_log.cc",
+    "server/server.cc",  # A command carries the date of its events.
+    "server/services/webhook/poster.cc",  # A signature has a date.
     "common/crypto/certificate_authority.cc",
     "server/wire/socket/tls_context.cc",
     "server/wire/socket/tls_endpoint.cc",

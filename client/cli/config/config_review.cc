@@ -68,7 +68,7 @@ void AddDraftReview(CLI::App& draft, Action* action) {
   const auto commented = std::make_shared<ReviewArguments>();
   CLI::App* comment = draft.add_subcommand("comment", "Say why a draft should be released");
   comment->footer(
-      "A draft that was turned down then waits for a review again.\n\n"
+      "You become one of its editors. A draft that was turned down waits for a review again.\n\n"
       "Example:\n"
       "  cairn config draft comment acme/prod/shop next -m 'ticket 4711'");
   AddReviewArguments(*comment, commented.get(), "Why; it replaces the draft's comment");

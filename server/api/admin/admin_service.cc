@@ -25,7 +25,7 @@ namespace {
 
 using internal::MemberChange;
 
-void Fail(rpc::Call& call, ClientError error) {
+void FailAdminCall(rpc::Call& call, ClientError error) {
   const ErrorInfo& info = InfoOf(error);
   call.Finish(info.code, info.text);
 }
@@ -103,7 +103,7 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
   template <typename Response, typename Request>
   void Join(rpc::CallPtr call, const Request& request, MemberChange change) {
     const std::optional<std::vector<std::string>> urls = CheckedPeerUrls(request.peer_urls());
-    if (!urls) return Fail(*call, ClientError::kMemberBadUrls);
+    if (!urls) return FailAdminCall(*call, ClientError::kMemberBadUrls);
     constexpr size_t kMostNameBytes = 256;
     if (request.planned_name().size() > kMostNameBytes)
       return call->Finish(GrpcCode::kInvalidArgument, "cairn: a member's name has up to 256 bytes");
@@ -117,7 +117,7 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
     kernel().ChangeMembers(
         caller, std::move(change),
         [self = shared_from_this(), call = std::move(call), added = std::move(added)](ClientError error) {
-          if (error != ClientError::kOk) return Fail(*call, error);
+          if (error != ClientError::kOk) return FailAdminCall(*call, error);
           Response response;
           *response.mutable_member() = MemberMessage(FindMember(self->kernel(), added.id).value_or(added));
           response.set_initial_cluster(InitialCluster(self->kernel(), added));

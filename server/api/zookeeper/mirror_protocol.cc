@@ -5,17 +5,10 @@
 
 #include "server/api/shared/protocol.h"
 #include "server/api/zookeeper/service_mirror.h"
+#include "server/api/zookeeper/services_path.h"
 
 namespace cairn::server {
 namespace {
-
-constexpr Setting kMirrorSettings[] = {
-    {.name = "zookeeper-services-path",
-     .group = "ZooKeeper",
-     .placeholder = "PATH",
-     .default_value = "",
-     .description = "Register the instances below this node, like /services. Set it on every member",
-     .check = zookeeper::CheckServicesPath}};
 
 class MirrorApi final : public Api {
  public:
@@ -29,7 +22,7 @@ class MirrorApi final : public Api {
 };
 
 std::unique_ptr<Api> StartMirror(const ApiContext& context, Listeners& /*listeners*/) {
-  const std::string& path = context.options.of_protocols.Text(kMirrorSettings[0]);
+  const std::string& path = context.options.of_protocols.Text(zookeeper::kServicesPath);
   // With only the port, the mirror removes the instances that an earlier setting has left behind.
   if (path.empty() && context.options.UrlsOf("listen-zookeeper-urls").empty()) return nullptr;
   return std::make_unique<MirrorApi>(path, context);
@@ -37,6 +30,7 @@ std::unique_ptr<Api> StartMirror(const ApiContext& context, Listeners& /*listene
 
 }  // namespace
 
-extern const Protocol kZooKeeperMirrorProtocol{.settings = kMirrorSettings, .start = StartMirror};
+extern const Protocol kZooKeeperMirrorProtocol{.settings = {&zookeeper::kServicesPath, 1},
+                                               .start = StartMirror};
 
 }  // namespace cairn::server

@@ -2,8 +2,11 @@
 #include "server/api/shared/protocol.h"
 
 #include "common/crypto/secret.h"
+#include "common/names/names.h"
+#include "common/zookeeper/paths.h"
 #include "server/api/zookeeper/four_letter_words.h"
 #include "server/api/zookeeper/port_metrics.h"
+#include "server/api/zookeeper/services_path.h"
 #include "server/api/zookeeper/session_service.h"
 #include "server/api/zookeeper/socket_link.h"
 #include "server/api/zookeeper/sweeper.h"
@@ -91,7 +94,8 @@ zookeeper::HubOptions HubOptionsOf(const ApiContext& context) {
 class ZooKeeperApi final : public Api {
  public:
   ZooKeeperApi(const ApiContext& context, Listeners& listeners)
-      : sweeper_(context.kernel, context.member, WallClockMs),
+      : registry_(context.registry),
+        sweeper_(context.kernel, context.member, WallClockMs),
         port_(context.options.UrlsOf(kZooKeeperPort.name).empty() ? nullptr
                                                                   : std::make_unique<Port>(context)),
         sessions_(context, listeners, port_ == nullptr ? nullptr : &port_->hub) {
@@ -99,7 +103,14 @@ class ZooKeeperApi final : public Api {
                          [this](std::shared_ptr<wire::TcpClient> client) {
                            zookeeper::ServeClient(std::move(client), port_->hub, port_->words);
                          });
+    const std::string& path = context.options.of_protocols.Text(zookeeper::kServicesPath);
+    if (port_ == nullptr || path.empty()) return;
+    registry_.SetOtherWatchers([this, path](std::string_view name_space, std::string_view service) {
+      return name_space == kDefaultNamespace &&
+             port_->hub.watches().HasPath(zookeeper::ChildOf(path, service));
+    });
   }
+  ~ZooKeeperApi() override { registry_.SetOtherWatchers(nullptr); }
 
   void AddMetrics(MetricFamilies* out) const override {
     if (port_ != nullptr) zookeeper::AddPortMetrics(port_->hub, out);
@@ -125,6 +136,7 @@ class ZooKeeperApi final : public Api {
     zookeeper::FourLetterWords words;
   };
 
+  Registry& registry_;
   // A leader without the port must also sweep the nodes that clients create through other members.
   zookeeper::Sweeper sweeper_;
   const std::unique_ptr<Port> port_;  // null while the port is off

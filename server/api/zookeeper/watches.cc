@@ -36,6 +36,11 @@ bool Watches::Has(ConnectionId connection, std::string_view path, WatchKinds kin
   return entry != by_path_.end() && (entry->second & kinds) != 0;
 }
 
+bool Watches::HasPath(std::string_view path) const {
+  const auto entry = by_path_.lower_bound({path, 0});
+  return entry != by_path_.end() && entry->first.first == path;
+}
+
 void Watches::Remove(ConnectionId connection, std::string_view path, WatchKinds kinds) {
   if (const auto entry = by_path_.find({path, connection}); entry != by_path_.end())
     RemoveKinds(entry, kinds);

@@ -33,6 +33,8 @@ class Watches {
 
   void Add(ConnectionId connection, std::string_view path, WatchKinds kind);
   bool Has(ConnectionId connection, std::string_view path, WatchKinds kinds) const;
+  // True if any connection watches exactly this path.
+  bool HasPath(std::string_view path) const;
   void Remove(ConnectionId connection, std::string_view path, WatchKinds kinds);
   void RemoveAll(ConnectionId connection);
 

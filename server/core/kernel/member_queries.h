@@ -46,7 +46,7 @@ enum class QueryKind : uint32_t {
   kWriteHold = 22,     // nothing; a cairn.v1.Finding while the member holds its writes, or else nothing
   // The release b733c23 uses 23 and 24.
   kInstanceTimers = 25,    // an internal.InstanceKey; from a leader, "1" and an internal.InstanceTimers
-  kFetchEvents = 26,       // an internal.JournalCursor.Mark; an internal.JournalPart
+  kFetchEvents = 26,       // an internal.JournalCursor; an internal.JournalPart
   kHasNewEvents = 27,      // an internal.JournalNews; nothing
   kReceiverProgress = 28,  // an internal.ReceiverProgress; the same of that member
   kWantedServices = 29,    // an internal.WantedServices; nothing

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/instance/conventions.h"
 #include "common/message_text.h"
 #include "common/utf8.h"
 #include "server/services/history/event_words.h"
@@ -80,6 +81,8 @@ void EventRecorder::OnInstanceChanged(const CatalogService& service, const Insta
   event.set_automatic(by.kind == storage::ChangeAuthor::Kind::kExpiry ||
                       (by.kind == storage::ChangeAuthor::Kind::kMember && by.address.empty()));
   event.set_is_failure(IsFailure(change, by));
+  event.set_is_surely_unplanned(event.is_failure() &&
+                                change.before->whole().metadata().contains(meaning::kEurekaDirtyKey));
   v1::ServiceEvent& of_service = *event.mutable_service() = *std::move(found);
   of_service.set_namespace_(service.name.name_space);
   of_service.set_service(service.name.service);
@@ -128,7 +131,8 @@ void EventRecorder::Record(Derived derived) {
     lane = JournalRecord::INSTANCES;
     const ServiceName name{event.service().namespace_(), event.service().service()};
     if (logs) departures_.Write(name, event.service(), now);
-    if (!floods_.AdmitsInstanceEvent(name, event.service().instances(), time_ms)) return;
+    if (!floods_.AdmitsInstanceEvent(name, event.service().instances(), time_ms))
+      return member_.on_left_out(event, time_ms);
   } else if (event.type().starts_with("expiry.")) {
     lane = JournalRecord::EXPIRIES;
     if (logs && expiry_lines_.Allow(now)) {
@@ -139,8 +143,8 @@ void EventRecorder::Record(Derived derived) {
                                                             {"suppressed", expiry_lines_.TakeSuppressed()}});
     }
     if (!floods_.AdmitsExpiry(time_ms)) return;
-  } else if (event.type() == "draft.edited" && member_.config.protections().DemandsReview(event.name())) {
-    event.set_type("draft.waiting");
+  } else if (event.type() == "draft.waiting" && !member_.config.protections().DemandsReview(event.name())) {
+    event.set_type("draft.edited");
   }
   member_.journal.AddApplied(lane, derived.position, derived.time_ms, event);
 }

@@ -6,6 +6,7 @@
 #ifndef CAIRN_SERVER_SERVICES_EVENTS_EVENT_RECORDER_H_
 #define CAIRN_SERVER_SERVICES_EVENTS_EVENT_RECORDER_H_
 
+#include <functional>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -29,6 +30,8 @@ class EventRecorder final : private SystemListener {
     const ConfigService& config;
     Journal& journal;
     Logger& log;
+    // Gets the events of instances that a flood keeps out of the journal.
+    std::function<void(const v1::Event&, int64_t time_ms)> on_left_out;
   };
 
   explicit EventRecorder(const Dependencies& member);

@@ -12,9 +12,13 @@ namespace cairn::server {
 namespace {
 
 constexpr int64_t kMinuteInMs = 60'000;
-// Lookups show a caller if they span the first time, with no pause of the second.
+// Lookups show a caller if there are so many of them, over so long, and without a longer pause.
+constexpr uint32_t kFewestLookups = 4;
 constexpr int64_t kShortestLookupsMs = 5'000;
 constexpr int64_t kCallerStaysMs = 2 * kMinuteInMs;
+constexpr int64_t kStartFailsAfterMs = 5 * kMinuteInMs;
+// Eureka's clients fetch all services at once, so no service has callers of its own.
+constexpr int64_t kUnplannedLossCountsForMs = 60 * kMinuteInMs;
 // Members tell each other of their callers every few seconds. A caller also needs time to return after a
 // restart.
 constexpr int64_t kWantedForMs = 30'000;
@@ -34,40 +38,66 @@ std::string LookupKey(std::string_view name_space, std::string_view service) {
 
 }  // namespace
 
-void ServiceLosses::Forget(Service& service, const std::string& id) { losses_ -= service.losses.erase(id); }
-
 void ServiceLosses::OnInstanceEvent(const v1::Event& event, int64_t time_ms) {
   const v1::ServiceEvent& change = event.service();
-  if ((!event.is_failure() && services_.empty()) || change.namespace_() == kConsulNodes) return;
+  const bool may_add = event.is_failure() || change.state() == v1::INSTANCE_STATE_CRITICAL;
+  if ((!may_add && services_.empty()) || change.namespace_() == kConsulNodes) return;
   const ServiceName name{change.namespace_(), change.service()};
   auto entry = services_.find(name);
-  if (event.is_failure()) {
-    if (losses_ >= (entry == services_.end() ? kLossesOfFullTable : kMostLosses)) return;
-    losses_ +=
-        services_[name].losses.insert_or_assign(change.id(), Loss{change.revision(), time_ms}).second ? 1 : 0;
-    return;
-  }
-  if (entry == services_.end()) return;
+  const size_t most = !event.is_failure()        ? kMostLosses / 2
+                      : entry == services_.end() ? kLossesOfFullTable
+                                                 : kMostLosses;
+  if (may_add ? entries_ >= most : entry == services_.end()) return;
+  if (entry == services_.end()) entry = services_.try_emplace(name).first;
   Service& service = entry->second;
+  entries_ -= service.losses.size() + service.starts.size();
+  Learn(service, event, time_ms);
+  entries_ += service.losses.size() + service.starts.size();
+  if (service.losses.empty() && service.starts.empty()) services_.erase(entry);
+}
+
+void ServiceLosses::Learn(Service& service, const v1::Event& event, int64_t time_ms) {
+  const v1::ServiceEvent& change = event.service();
+  const Loss loss{change.revision(), time_ms, event.is_surely_unplanned()};
+  const bool was_healthy = storage::IsHealthy(change.previous_state());
+  const bool was_failing = service.losses.size() > std::exchange(service.healthy, change.healthy());
   if (change.kind() == v1::ServiceEvent::KIND_FLOOD) {
-    // The events that it stands for may have ended any loss.
-    if (change.healthy() > 0) losses_ -= std::exchange(service.losses, {}).size();
-  } else if (change.kind() == v1::ServiceEvent::KIND_REMOVED) {
-    if (!event.automatic()) Forget(service, change.id());
-  } else if (storage::IsHealthy(change.state()) && change.kind() != v1::ServiceEvent::KIND_HELD &&
-             (!storage::IsHealthy(change.previous_state()) ||
-              change.kind() == v1::ServiceEvent::KIND_REPLACED)) {
-    const bool is_new = !storage::IsHealthy(change.previous_state()) && !service.losses.contains(change.id());
-    Forget(service, is_new ? std::string(service.losses.begin()->first) : change.id());
+    for (auto& [id, each] : service.losses) each.is_doubtful |= change.healthy() > 0;
+  } else if (event.is_failure()) {
+    service.losses[change.id()] = loss;
+  } else if (storage::IsHealthy(change.state())) {
+    if (change.kind() == v1::ServiceEvent::KIND_HELD) return;
+    service.starts.erase(change.id());
+    if (was_healthy && change.kind() != v1::ServiceEvent::KIND_REPLACED) return;
+    if (service.losses.erase(change.id()) == 0 && !was_healthy && !service.losses.empty())
+      service.losses.erase(service.losses.begin());
+  } else {
+    if (change.kind() == v1::ServiceEvent::KIND_REMOVED) {
+      service.starts.erase(change.id());
+      if (!event.automatic()) service.losses.erase(change.id());
+    } else if (change.state() == v1::INSTANCE_STATE_CRITICAL && !service.losses.contains(change.id())) {
+      service.starts.try_emplace(change.id(), loss);
+    }
+    // A planned stop begins no trouble. But if a failed instance stays, callers may be left with nothing
+    // else.
+    while (was_healthy && !was_failing && service.losses.size() > change.healthy()) {
+      service.starts.try_emplace(service.losses.begin()->first, loss);
+      service.losses.erase(service.losses.begin());
+    }
+    if (!was_healthy || change.healthy() > 0) return;
+    for (auto& [id, start] : service.starts) start.time_ms = time_ms;
   }
-  if (service.losses.empty()) services_.erase(entry);
 }
 
 void ServiceLosses::OnLookup(std::string_view name_space, std::string_view service, int64_t now_ms) {
   const auto entry = lookups_.find(LookupKey(name_space, service));
   if (entry == lookups_.end()) return;
-  if (now_ms - entry->second.last_ms > kCallerStaysMs) entry->second.first_ms = now_ms;
-  entry->second.last_ms = now_ms;
+  Lookups& lookups = entry->second;
+  if (now_ms - lookups.last_ms > kCallerStaysMs) lookups = {now_ms, now_ms};
+  lookups.longest_pause_ms = std::max(lookups.longest_pause_ms, now_ms - lookups.last_ms);
+  // One lookup can ask several times, as DNS does for two kinds of address.
+  if (lookups.count == 0 || now_ms / 1000 != lookups.last_ms / 1000) ++lookups.count;
+  lookups.last_ms = now_ms;
 }
 
 void ServiceLosses::OnWanted(const ServiceName& name, int64_t now_ms) {
@@ -76,8 +106,54 @@ void ServiceLosses::OnWanted(const ServiceName& name, int64_t now_ms) {
 
 bool ServiceLosses::HasCallers(const ServiceName& name, int64_t now_ms) const {
   const auto entry = lookups_.find(LookupKey(name.name_space, name.service));
-  return entry != lookups_.end() && now_ms - entry->second.last_ms <= kCallerStaysMs &&
-         entry->second.last_ms - entry->second.first_ms >= kShortestLookupsMs;
+  if (entry == lookups_.end()) return false;
+  const Lookups& lookups = entry->second;
+  return lookups.count >= kFewestLookups && lookups.last_ms - lookups.first_ms >= kShortestLookupsMs &&
+         now_ms - lookups.last_ms <=
+             std::clamp(2 * lookups.longest_pause_ms, kShortestLookupsMs, kCallerStaysMs);
+}
+
+void ServiceLosses::CountLosses(Service& service, const Catalog& catalog, int64_t now_ms,
+                                Verdict* verdict) const {
+  const auto has_ended = [&](const std::string& id, Loss& loss) {
+    // The journal can have another member's copy of a change that this member has not applied yet.
+    if (loss.revision > catalog.revision().value()) return false;
+    const CatalogInstance* instance =
+        catalog.FindInstance(verdict->name.name_space, verdict->name.service, id);
+    const int64_t age_ms = now_ms - loss.time_ms;
+    if (instance != nullptr) {
+      if (IsListedOnMerit(*instance) || IsTakenOutByHand(instance->shown)) return true;
+      loss.is_doubtful = false;
+    } else if (loss.is_doubtful || (verdict->healthy > 0 && age_ms > kSmallerServiceIsNormalAfterMs)) {
+      return true;
+    } else if (!verdict->is_wanted && !(loss.is_surely_unplanned && age_ms < kUnplannedLossCountsForMs)) {
+      return entries_ > kMostLosses / 2 ||
+             now_ms - std::max(loss.time_ms, service.wanted_ms) > kUnwantedServiceEndsAfterMs;
+    }
+    ++verdict->lost;
+    verdict->since_ms = std::max(verdict->since_ms, loss.time_ms);
+    return false;
+  };
+  for (auto each = service.losses.begin(); each != service.losses.end();)
+    each = has_ended(each->first, each->second) ? service.losses.erase(each) : std::next(each);
+}
+
+size_t ServiceLosses::CountStarts(Service& service, const Catalog& catalog, int64_t now_ms,
+                                  Verdict* verdict) {
+  size_t late = 0;
+  std::erase_if(service.starts, [&](const auto& each) {
+    const auto& [id, start] = each;
+    if (start.revision > catalog.revision().value() || now_ms - start.time_ms < kStartFailsAfterMs)
+      return false;
+    const CatalogInstance* instance =
+        catalog.FindInstance(verdict->name.name_space, verdict->name.service, id);
+    if (instance == nullptr || IsListedOnMerit(*instance) || IsTakenOutByHand(instance->shown)) return true;
+    ++late;
+    return false;
+  });
+  if (verdict->healthy == 0 && verdict->is_wanted && verdict->lost == 0)
+    verdict->lost = static_cast<uint32_t>(late);
+  return late;
 }
 
 ServiceLosses::Judgement ServiceLosses::Judge(const Catalog& catalog,
@@ -85,6 +161,7 @@ ServiceLosses::Judgement ServiceLosses::Judge(const Catalog& catalog,
                                               int64_t now_ms) {
   Judgement judgement;
   absl::flat_hash_map<std::string, Lookups> lookups;
+  size_t entries = 0;
   for (auto entry = services_.begin(); entry != services_.end();) {
     const ServiceName& name = entry->first;
     Service& service = entry->second;
@@ -93,33 +170,18 @@ ServiceLosses::Judgement ServiceLosses::Judge(const Catalog& catalog,
     if (is_wanted_here) service.wanted_ms = now_ms;
     Verdict verdict{name, listed == nullptr ? 0 : HealthyOnMerit(*listed), 0,
                     now_ms - service.wanted_ms < kWantedForMs};
-
-    losses_ -= std::erase_if(service.losses, [&](const auto& each) {
-      const auto& [id, loss] = each;
-      // The journal can have another member's copy of a change that this member has not applied yet.
-      if (loss.revision > catalog.revision().value()) return false;
-      const CatalogInstance* instance = catalog.FindInstance(name.name_space, name.service, id);
-      if (instance != nullptr && (IsListedOnMerit(*instance) || IsTakenOutByHand(instance->shown)))
-        return true;
-      if (instance == nullptr && verdict.healthy > 0 &&
-          now_ms - loss.time_ms > kSmallerServiceIsNormalAfterMs)
-        return true;
-      if (instance == nullptr && !verdict.is_wanted)
-        return losses_ > kMostLosses / 2 ||
-               now_ms - std::max(loss.time_ms, service.wanted_ms) > kUnwantedServiceEndsAfterMs;
-      ++verdict.lost;
-      verdict.since_ms = std::max(verdict.since_ms, loss.time_ms);
-      return false;
-    });
-
-    if (service.losses.size() > verdict.healthy) {
+    CountLosses(service, catalog, now_ms, &verdict);
+    const size_t late_starts = CountStarts(service, catalog, now_ms, &verdict);
+    if (service.losses.size() > verdict.healthy || (verdict.healthy == 0 && late_starts > 0)) {
       const std::string key = LookupKey(name.name_space, name.service);
       lookups[key] = lookups_[key];
       if (is_wanted_here) judgement.wanted_here.push_back(name);
     }
     if (verdict.lost > verdict.healthy) judgement.failing.push_back(std::move(verdict));
-    entry = service.losses.empty() ? services_.erase(entry) : std::next(entry);
+    entries += service.losses.size() + service.starts.size();
+    entry = service.losses.empty() && service.starts.empty() ? services_.erase(entry) : std::next(entry);
   }
+  entries_ = entries;
   lookups_ = std::move(lookups);
   return judgement;
 }

@@ -4,6 +4,9 @@
 // somebody deregisters it or takes it out by hand. A job that ends without a deregistration looks like a
 // crash. So a loss that the registry has removed counts only while callers want the service.
 //
+// An instance that is critical without a failure has a start that does not succeed. It counts only after some
+// minutes, and only if callers get no healthy instance.
+//
 // It learns from the journal, so all members know the same losses, also after a restart.
 //
 // Thread safety: none. All times are milliseconds since 1970.
@@ -36,7 +39,7 @@ class ServiceLosses {
 
   // `event` is as the journal stores it.
   void OnInstanceEvent(const v1::Event& event, int64_t time_ms);
-  // A single lookup may come from a person who looks into the matter, so only repeated ones show a caller.
+  // A few lookups may come from a person who looks into the matter, so only steady ones show a caller.
   void OnLookup(std::string_view name_space, std::string_view service, int64_t now_ms);
   // Another member has callers of the service.
   void OnWanted(const ServiceName& name, int64_t now_ms);
@@ -55,21 +58,33 @@ class ServiceLosses {
   struct Loss {
     int64_t revision = 0;
     int64_t time_ms = 0;
+    bool is_surely_unplanned = false;
+    // A flood has followed, so the journal may lack the event that has ended this loss.
+    bool is_doubtful = false;
   };
+  using Losses = std::map<std::string, Loss>;  // by id
   struct Service {
-    std::map<std::string, Loss> losses;  // by id
-    int64_t wanted_ms = 0;               // at any member
+    Losses losses;
+    Losses starts;
+    uint32_t healthy = 0;   // after its last event
+    int64_t wanted_ms = 0;  // at any member
   };
   struct Lookups {
     int64_t first_ms = 0;
     int64_t last_ms = 0;
+    int64_t longest_pause_ms = 0;
+    uint32_t count = 0;
   };
 
+  static void Learn(Service& service, const v1::Event& event, int64_t time_ms);
   bool HasCallers(const ServiceName& name, int64_t now_ms) const;
-  void Forget(Service& service, const std::string& id);
+  // These two also forget what has ended.
+  void CountLosses(Service& service, const Catalog& catalog, int64_t now_ms, Verdict* verdict) const;
+  // Returns the starts that have not succeeded in time, whether or not they count.
+  static size_t CountStarts(Service& service, const Catalog& catalog, int64_t now_ms, Verdict* verdict);
 
   std::map<ServiceName, Service> services_;
-  size_t losses_ = 0;
+  size_t entries_ = 0;  // losses and starts
   // For the failing services, by namespace and name in lower case, because DNS and Consul's API ignore the
   // case.
   absl::flat_hash_map<std::string, Lookups> lookups_;

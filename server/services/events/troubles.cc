@@ -58,7 +58,7 @@ v1::Event EventOfWaitingRollout(const ConfigNamespace& name_space) {
   return event;
 }
 
-v1::Trouble TroubleOf(const char* kind, const std::string& name, std::string text) {
+v1::Trouble NewTrouble(const char* kind, const std::string& name, std::string text) {
   v1::Trouble trouble;
   trouble.set_kind(kind);
   trouble.set_name(name);
@@ -191,8 +191,8 @@ std::vector<Troubles::Found> Troubles::All() const {
   std::vector<Found> all;
   for (const ServiceLosses::Verdict& verdict : failing_) {
     const v1::Event event = EventOfVerdict(verdict);
-    v1::Trouble trouble = TroubleOf(verdict.healthy == 0 ? "service-down" : "service-mostly-down",
-                                    event.name(), SentenceOf(event, QuotePlainly));
+    v1::Trouble trouble = NewTrouble(verdict.healthy == 0 ? "service-down" : "service-mostly-down",
+                                     event.name(), SentenceOf(event, QuotePlainly));
     trouble.set_namespace_(verdict.name.name_space);
     trouble.set_service(verdict.name.service);
     const CatalogService* listed =
@@ -201,19 +201,19 @@ std::vector<Troubles::Found> Troubles::All() const {
     all.push_back({std::move(trouble), told_.contains(verdict.name) || HasFailedLongEnough(verdict, now_ms)});
   }
   for (const auto& [name, abort] : aborts_)
-    all.push_back({TroubleOf("rollout-aborted", name, abort.text), true});
+    all.push_back({NewTrouble("rollout-aborted", name, abort.text), true});
   for (const auto& [name, name_space] : member_.config.catalog().namespaces()) {
     if (name_space.rolling_out() && name_space.RolloutWaits()) {
       const auto wait = rollout_waits_.find(name);
       all.push_back(
-          {TroubleOf("rollout-waiting", name, SentenceOf(EventOfWaitingRollout(name_space), QuotePlainly)),
+          {NewTrouble("rollout-waiting", name, SentenceOf(EventOfWaitingRollout(name_space), QuotePlainly)),
            wait != rollout_waits_.end() &&
                (wait->second.is_told || now_ms - wait->second.since_ms >= kWaitIsLongAfterMs)});
     }
     if (const std::optional<int64_t> since_ms =
             member_.config.protections().WaitsForReviewSince(name_space)) {
       all.push_back(
-          {TroubleOf("draft-waiting", name, absl::StrCat("A draft of ", name, " waits for a review.")),
+          {NewTrouble("draft-waiting", name, absl::StrCat("A draft of ", name, " waits for a review.")),
            now_ms - *since_ms >= kWaitIsLongAfterMs});
     }
   }

@@ -38,6 +38,9 @@ class Troubles {
   Troubles(const Troubles&) = delete;
   Troubles& operator=(const Troubles&) = delete;
 
+  // For an event that the journal does not get.
+  void OnInstanceEvent(const v1::Event& event, int64_t time_ms) { losses_.OnInstanceEvent(event, time_ms); }
+
   // These two leave out a trouble until it has lasted for a while. An alert's rule has its own delay.
   v1::ListTroublesResponse List(const Caller& caller) const;
   void AddFindings(const Caller& caller, v1::DiagnoseResponse* out) const;

@@ -46,6 +46,8 @@ std::string CauseOfRegistration(const CatalogInstance& added, const storage::Cha
 std::string CauseOfReplacement(const v1::Instance& before, const v1::Instance& after) {
   if (before.address() != after.address() || meaning::MainPortOf(before) != meaning::MainPortOf(after))
     return "registered again, and was at " + meaning::AddressWithPort(before);
+  if (before.state() != v1::INSTANCE_STATE_CRITICAL && after.state() == v1::INSTANCE_STATE_CRITICAL)
+    return WithNote("registered again, as critical", after.note());
   if (before.version() != after.version()) return "registered again, with version " + after.version();
   return before.checks_size() == after.checks_size() ? "registered again"
                                                      : "registered again, with other checks";
@@ -205,8 +207,7 @@ bool IsFailure(const InstanceChanged& change, const storage::ChangeAuthor& autho
   if (change.after == nullptr)
     return author.kind == AuthorKind::kExpiry || author.reason == internal::CommandSource::SESSION_EXPIRED;
   const v1::Instance& after = change.after->shown;
-  return after.generation() == change.before->shown.generation() && !IsTakenOutByHand(after) &&
-         (after.held() || after.state() == v1::INSTANCE_STATE_CRITICAL);
+  return !IsTakenOutByHand(after) && (after.held() || after.state() == v1::INSTANCE_STATE_CRITICAL);
 }
 
 }  // namespace cairn::server

@@ -64,10 +64,11 @@ void Journal::Load() {
     for (const Listener& listener : listeners_) listener(record, event);
   });
   before_tail_ = marks_;
+  own_copied_ = marks_.Of(member_.member_id);
   if (damaged == 0) return;
   member_.log.Warn(
-      "the journal lacks some events, because files are damaged or were cut by a crash. Other members may "
-      "have them",
+      "the journal lacks some events, because files are damaged or were cut by a crash. To copy all from the "
+      "other members, stop this one and delete the folder",
       {{"folder", WithRealPaths(folder())}, {"files", damaged}});
 }
 
@@ -90,13 +91,24 @@ void Journal::AddOwn(JournalRecord::Lane lane, const v1::Event& event) {
   // A counter would go back in a crash, after other members have copied its events.
   const int64_t now_ms = NowMs();
   const JournalPosition position{std::max(1000 * now_ms, marks_.Of(member_.member_id).revision + 1)};
+  first_own_ = std::min(first_own_, position);
   Append(NewRecord(lane, member_.member_id, position, now_ms, event), event);
 }
 
 void Journal::AddCopy(JournalRecord record) {
   if (!JournalRecord::Lane_IsValid(record.lane())) return;
   if (record.source() == member_.cluster_id) ReleaseHeld(PositionOf(record));
-  AppendEncoded(std::move(record));
+  if (record.source() != member_.member_id) return AppendEncoded(std::move(record));
+  const bool is_lost =
+      !marks_.Covers(record) || (own_copied_ < PositionOf(record) && PositionOf(record) < first_own_);
+  own_copied_ = std::max(own_copied_, PositionOf(record));
+  if (v1::Event event; is_lost && event.ParseFromString(record.event())) Append(std::move(record), event);
+}
+
+JournalMarks Journal::MarksOfCopies() const {
+  JournalMarks marks = marks_;
+  marks.Set(member_.member_id, own_copied_);
+  return marks;
 }
 
 void Journal::AppendEncoded(JournalRecord record) {
@@ -194,8 +206,7 @@ void Journal::AfterGap(absl::AnyInvocable<void()> done) {
 // --- Reading ---
 
 void Journal::Read(Reader reader, JournalQuery query, absl::AnyInvocable<void(JournalPage)> done) {
-  const bool is_recent = query.source == 0 ? query.after.Covers(before_tail_)
-                                           : query.after.Of(query.source) >= before_tail_.Of(query.source);
+  const bool is_recent = query.after.Covers(before_tail_);
   const bool has_all = query.after.Covers(marks_);
   JournalSelection selection(std::move(query));
   const auto offer = [](const auto& records, JournalSelection* to) {

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <string>
 #include <utility>
@@ -65,6 +66,9 @@ class Journal {
                   const v1::Event& event);
   void AddOwn(JournalRecord::Lane lane, const v1::Event& event);
   void AddCopy(JournalRecord record);
+  // Like marks(), but without the own events since the start. Other members may have earlier ones, which a
+  // crash or a deletion has taken.
+  JournalMarks MarksOfCopies() const;
 
   // From the start, and from BeginGap() on, the journal may lack events of the log. It holds applied events
   // back until EndGap(), so that the copies of the missing ones come first.
@@ -108,7 +112,9 @@ class Journal {
   std::vector<Listener> listeners_;
 
   JournalMarks marks_;
-  uint64_t sequence_ = 0;  // of the newest record
+  JournalPosition own_copied_;
+  JournalPosition first_own_ = {std::numeric_limits<int64_t>::max()};  // since the start
+  uint64_t sequence_ = 0;                                              // of the newest record
   // The newest records, and all that are not written yet.
   std::deque<JournalRecordPtr> tail_;
   size_t tail_bytes_ = 0;

@@ -1,6 +1,7 @@
 #include "server/services/journal/journal_exchange.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 namespace cairn::server {
@@ -16,15 +17,6 @@ constexpr absl::Duration kJournalPartTimeLimit = absl::Seconds(1);
 constexpr size_t kJournalPartRecords = 1000;
 constexpr size_t kJournalPartBytes = 256 << 10;
 constexpr size_t kMostWaitingParts = 8;
-
-std::string MarkOfSource(const Journal& journal, uint64_t source) {
-  const JournalPosition position = journal.marks().Of(source);
-  internal::JournalCursor::Mark mark;
-  mark.set_source(source);
-  mark.set_revision(position.revision);
-  mark.set_ordinal(position.ordinal);
-  return mark.SerializeAsString();
-}
 
 internal::JournalPart PartOfPage(const JournalPage& page) {
   internal::JournalPart part;
@@ -82,7 +74,7 @@ std::vector<raft::NodeId> JournalExchange::OtherMembers() const {
   return others;
 }
 
-// --- Events of the log ---
+// --- Gaps ---
 
 void JournalExchange::AskNextInRound() {
   if (!round_.has_value()) return;
@@ -93,7 +85,7 @@ void JournalExchange::AskNextInRound() {
   }
   const raft::NodeId member = round_->members.back();
   round_->members.pop_back();
-  Fetch(member, journal_.cluster_id(), [this] { AskNextInRound(); });
+  Fetch(member, Question(), [this] { AskNextInRound(); });
 }
 
 // --- The members' own events ---
@@ -114,55 +106,60 @@ void JournalExchange::Announce() {
 
 void JournalExchange::OnAnnounced(std::string_view question) {
   internal::JournalNews news;
-  if (!news.ParseFromArray(question.data(), static_cast<int>(question.size()))) return;
+  if (journal_.has_gap() || !news.ParseFromArray(question.data(), static_cast<int>(question.size())) ||
+      journal_.marks().Covers(JournalMarks(news.newest())))
+    return;
   const raft::NodeId member(news.member_id());
-  for (const auto& mark : news.newest().marks()) {
-    const uint64_t source = mark.source();
-    if (JournalPosition{mark.revision(), mark.ordinal()} <= journal_.marks().Of(source)) continue;
-    const auto [entry, is_new] = fetching_.try_emplace(source);
-    if (is_new)
-      kernel_.loop().Post(lifetime_.Guard([this, member, source] { FetchAnnounced(member, source); }));
-    else
-      entry->second = member;
+  if (const auto [entry, is_new] = fetching_.try_emplace(member, false); !is_new) {
+    entry->second = true;
+    return;
   }
+  kernel_.loop().Post(lifetime_.Guard([this, member] { FetchAnnounced(member); }));
 }
 
-void JournalExchange::FetchAnnounced(raft::NodeId member, uint64_t source) {
-  Fetch(member, source, [this, source] {
-    if (const std::optional<raft::NodeId> next = std::exchange(fetching_[source], std::nullopt))
-      return FetchAnnounced(*next, source);
-    fetching_.erase(source);
+void JournalExchange::FetchAnnounced(raft::NodeId member) {
+  Fetch(member, Question(), [this, member] {
+    if (std::exchange(fetching_[member], false)) return FetchAnnounced(member);
+    fetching_.erase(member);
   });
 }
 
 // --- Parts ---
 
-void JournalExchange::Fetch(raft::NodeId member, uint64_t source, std::function<void()> done) {
-  auto take = [this, member, source, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
-    pauses_.erase({member, source});
+std::string JournalExchange::Question() const {
+  JournalMarks after = journal_.has_gap() ? journal_.MarksOfCopies() : journal_.marks();
+  // Without a gap, this member derives the events of the log itself.
+  if (!journal_.has_gap()) after.Set(journal_.cluster_id(), {std::numeric_limits<int64_t>::max()});
+  return after.ToCursor().SerializeAsString();
+}
+
+void JournalExchange::Fetch(raft::NodeId member, const std::string& question, std::function<void()> done) {
+  auto take = [this, member, question, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
     internal::JournalPart part;
     if (!answer.ok() || !part.ParseFromString(*answer)) return done();
     for (JournalRecord& record : *part.mutable_records()) journal_.AddCopy(std::move(record));
-    if (!part.is_loading() && (!part.more() || part.records().empty())) return done();
-    pauses_[{member, source}] = kernel_.loop().After(
-        kAsksForPartAfter, [this, member, source, done] { Fetch(member, source, done); });
+    const std::string next = part.is_loading() ? question : Question();
+    if (!part.is_loading() && (!part.more() || next == question)) return done();
+    const uint64_t pause = ++last_pause_;
+    pauses_[pause] = kernel_.loop().After(kAsksForPartAfter, [this, member, next, done, pause] {
+      kernel_.loop().Post(lifetime_.Guard([this, pause] { pauses_.erase(pause); }));
+      Fetch(member, next, done);
+    });
   };
-  queries_.Ask(member, QueryKind::kFetchEvents, MarkOfSource(journal_, source), kJournalPartTimeLimit,
+  queries_.Ask(member, QueryKind::kFetchEvents, question, kJournalPartTimeLimit,
                lifetime_.Guard(std::move(take)));
 }
 
 std::string JournalExchange::Answer(std::string_view question) {
-  internal::JournalCursor::Mark mark;
-  if (!mark.ParseFromArray(question.data(), static_cast<int>(question.size())) || mark.source() == 0)
-    return "";
+  internal::JournalCursor after;
+  if (!after.ParseFromArray(question.data(), static_cast<int>(question.size()))) return "";
   const bool is_new = !parts_.contains(question);
   if (is_new) {
     // Their askers have gone.
     if (parts_.size() >= kMostWaitingParts)
       std::erase_if(parts_, [](const auto& entry) { return entry.second.has_value(); });
     parts_[std::string(question)];
-    JournalQuery query{.is_forward = true, .limit = kJournalPartRecords, .source = mark.source()};
-    query.after.Raise(mark.source(), {mark.revision(), mark.ordinal()});
+    JournalQuery query{.is_forward = true, .limit = kJournalPartRecords, .after = JournalMarks(after)};
     journal_.Read(Journal::Reader::kMember, std::move(query),
                   lifetime_.Guard([this, asked = std::string(question)](const JournalPage& page) {
                     parts_[asked] = PartOfPage(page);

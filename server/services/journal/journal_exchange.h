@@ -49,10 +49,11 @@ class JournalExchange {
   std::vector<raft::NodeId> OtherMembers() const;
   void Announce();
   void OnAnnounced(std::string_view question);
-  void FetchAnnounced(raft::NodeId member, uint64_t source);
+  void FetchAnnounced(raft::NodeId member);
   void AskNextInRound();
-  // Copies the source's events from the member until it has no more, or fails.
-  void Fetch(raft::NodeId member, uint64_t source, std::function<void()> done);
+  // Copies events from the member, in its order, until it has no more or fails.
+  void Fetch(raft::NodeId member, const std::string& question, std::function<void()> done);
+  std::string Question() const;
   std::string Answer(std::string_view question);
 
   Kernel& kernel_;
@@ -60,9 +61,9 @@ class JournalExchange {
   Journal& journal_;
   const std::function<bool()> has_derived_all_;
   std::optional<Round> round_;
-  // For each source that is being fetched, the member that has announced more of it meanwhile.
-  std::map<uint64_t, std::optional<raft::NodeId>> fetching_;
-  std::map<std::pair<raft::NodeId, uint64_t>, std::unique_ptr<Timer>> pauses_;
+  std::map<raft::NodeId, bool> fetching_;  // true: the member has announced more meanwhile
+  std::map<uint64_t, std::unique_ptr<Timer>> pauses_;
+  uint64_t last_pause_ = 0;
   // A handler must answer at once, so a part from the disk waits here for its question to come again.
   std::map<std::string, std::optional<internal::JournalPart>, std::less<>> parts_;
   std::unique_ptr<Timer> tick_;

@@ -52,10 +52,8 @@ bool JournalSelection::Precedes(const JournalRecord& a, const JournalRecord& b) 
 }
 
 bool JournalSelection::MayWant(JournalRecord::Lane lane, const JournalSummary& summary) const {
-  const bool is_seen = query_.source == 0 ? query_.after.Covers(summary.marks)
-                                          : summary.marks.Of(query_.source) <= query_.after.Of(query_.source);
-  if (is_seen || (query_.lanes & JournalQuery::BitOf(lane)) == 0 || summary.newest_ms < query_.since_ms ||
-      summary.oldest_ms > std::get<0>(query_.before))
+  if (query_.after.Covers(summary.marks) || (query_.lanes & JournalQuery::BitOf(lane)) == 0 ||
+      summary.newest_ms < query_.since_ms || summary.oldest_ms > std::get<0>(query_.before))
     return false;
   if (!is_full()) return true;
   const JournalRecord& worst = *best_.front();
@@ -63,8 +61,7 @@ bool JournalSelection::MayWant(JournalRecord::Lane lane, const JournalSummary& s
 }
 
 bool JournalSelection::Wants(const JournalRecord& record) const {
-  return (query_.lanes & JournalQuery::BitOf(record.lane())) != 0 &&
-         (query_.source == 0 || query_.source == record.source()) && record.time_ms() >= query_.since_ms &&
+  return (query_.lanes & JournalQuery::BitOf(record.lane())) != 0 && record.time_ms() >= query_.since_ms &&
          MomentOf(record) < query_.before && !query_.after.Covers(record) &&
          (!is_full() || Precedes(record, *best_.front())) &&
          (query_.matches == nullptr || query_.matches(record));

@@ -22,7 +22,7 @@ namespace cairn::server {
 using JournalRecord = internal::JournalRecord;
 using JournalRecordPtr = std::shared_ptr<const JournalRecord>;
 
-// Orders the records of one source. A journal adds them only in this order.
+// Orders the records of one source. A journal adds them in this order, unless it gets its own lost ones back.
 struct JournalPosition {
   int64_t revision = 0;
   uint32_t ordinal = 0;
@@ -42,6 +42,7 @@ class JournalMarks {
   JournalPosition Of(uint64_t source) const;
   bool Covers(const JournalRecord& record) const { return PositionOf(record) <= Of(record.source()); }
   bool Covers(const JournalMarks& other) const;
+  void Set(uint64_t source, JournalPosition position) { marks_[source] = position; }
   void Raise(uint64_t source, JournalPosition position);
   void Raise(const JournalRecord& record) { Raise(record.source(), PositionOf(record)); }
   void Raise(const JournalMarks& other);
@@ -64,7 +65,6 @@ struct JournalQuery {
   bool is_forward = false;
   size_t limit = 100;
   uint32_t lanes = ~0U;
-  uint64_t source = 0;  // 0: any
   JournalMarks after = {};
   int64_t since_ms = 0;
   JournalMoment before = {std::numeric_limits<int64_t>::max(), 0, 0, 0};

@@ -140,6 +140,9 @@ class Registry : public InstanceSource {
       std::function<void(const v1::SubscribersRequest& request, const v1::RegistryHeader& current,
                          v1::SubscribersResponse* out)>;
   virtual void SetOtherSubscribers(const ListSubscribers& /*list*/) {}
+  // An API whose clients watch a copy of the services says whether they watch one. Null removes the function.
+  using HasWatcher = std::function<bool(std::string_view name_space, std::string_view service)>;
+  virtual void SetOtherWatchers(const HasWatcher& /*has*/) {}
 
   // Calls back when this member's catalog is as fresh as `read` asks for. ChangedAt and Visit called within
   // `done` show the header's revision.

@@ -139,6 +139,7 @@ std::vector<std::string> RegistryService::Spellings(std::string_view name_space,
 
 bool RegistryService::IsWatched(const ServiceName& name) const {
   return watches_.Has(name) ||
+         (other_watchers_ != nullptr && other_watchers_(name.name_space, name.service)) ||
          change_waits_.HasPrefix(storage::Space::kSystem, WaitKey(name.name_space, name.service));
 }
 

@@ -139,6 +139,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override;
   void SetOtherSubscribers(const ListSubscribers& list) override { other_subscribers_ = list; }
+  void SetOtherWatchers(const HasWatcher& has) override { other_watchers_ = has; }
   void Barrier(const Caller& caller, v1::ReadOptions read, Done<v1::RegistryHeader> done) override;
   void Visit(const RegistryScope& scope,
              const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override;
@@ -236,6 +237,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   LookupListener on_lookup_;
   IdConflicts conflicts_;
   ListSubscribers other_subscribers_;
+  HasWatcher other_watchers_;
   const Answerer answerer_;
   Catalog catalog_;
   CommandPacer pacer_{kernel_, catalog_};

@@ -31,12 +31,16 @@ constexpr int64_t kSlowIsBehindAfterMs = 60'000;
 constexpr size_t kProgressChecksumBytes = 8;
 
 // A damaged mark could skip events, so the file ends with a checksum.
-std::string LoadProgress(const std::string& path) {
+std::string LoadProgress(const std::string& path, Logger& log) {
   std::string bytes = ReadWholeFile(path).bytes;
-  if (bytes.size() < kProgressChecksumBytes) return "";
-  const size_t size = bytes.size() - kProgressChecksumBytes;
-  return XXH3_64bits(bytes.data(), size) == storage::LoadLittle64(bytes.data() + size) ? bytes.substr(0, size)
-                                                                                       : "";
+  const size_t size = bytes.size() - std::min(bytes.size(), kProgressChecksumBytes);
+  if (bytes.size() >= kProgressChecksumBytes &&
+      XXH3_64bits(bytes.data(), size) == storage::LoadLittle64(bytes.data() + size))
+    return bytes.substr(0, size);
+  if (!bytes.empty())
+    log.Warn("the receivers' progress is damaged. Unless another member knows it, they get only new events",
+             {{"file", WithRealPaths(path)}});
+  return "";
 }
 
 bool StoreProgress(const std::string& folder, const std::string& path, const std::string& bytes) {
@@ -53,7 +57,7 @@ Deliveries::Deliveries(Dependencies member)
     : member_(std::move(member)), progress_file_(member_.journal.folder() + "/receivers") {
   if (member_.receivers_file.empty()) return;
   TakeReceivers(ReadReceivers(member_.receivers_file));
-  TakeProgress(saved_ = LoadProgress(progress_file_));
+  TakeProgress(saved_ = LoadProgress(progress_file_, member_.log));
   member_.queries.SetHandler(QueryKind::kReceiverProgress, [this](std::string_view question) {
     TakeProgress(question);
     return Progress().SerializeAsString();
@@ -132,6 +136,8 @@ void Deliveries::TakeReceivers(absl::StatusOr<std::vector<Receiver>> receivers) 
     if (is_new) entry->second.since_ms = member_.journal.NowMs();
     // Other members may have had this receiver for longer.
     if (is_new) informed_in_.reset();
+    // A pause that the old address has asked for ends.
+    if (!is_new && entry->second.receiver->url_hash != receiver.url_hash) entry->second.due = {};
     entry->second.receiver = std::make_shared<const Receiver>(std::move(receiver));
   }
 }
@@ -147,6 +153,7 @@ internal::ReceiverProgress Deliveries::Progress() const {
     receiver.set_since_ms(feed.since_ms);
     *receiver.mutable_delivered() = feed.delivered.ToCursor();
     receiver.set_problem(feed.problem);
+    receiver.set_filter(feed.receiver->filter_hash);
   }
   return progress;
 }
@@ -165,7 +172,11 @@ void Deliveries::TakeProgress(std::string_view bytes) {
     const JournalMarks delivered(receiver.delivered());
     if (!feed.delivered.Covers(delivered) && !Leads()) feed.oldest_waiting_ms.reset();
     feed.delivered.Raise(delivered);
-    if (progress.is_from_leader() && !Leads()) feed.problem = receiver.problem();
+    if (!progress.is_from_leader() || Leads()) continue;
+    feed.problem = receiver.problem();
+    feed.differs_since_ms = receiver.filter() == feed.receiver->filter_hash
+                                ? std::nullopt
+                                : std::optional(feed.differs_since_ms.value_or(member_.journal.NowMs()));
   }
 }
 
@@ -244,7 +255,7 @@ void Deliveries::OnPosted(Feed& feed, const JournalPage& page, const Poster::Out
     if (had_problem) member_.log.Info("a receiver takes events again", {{"receiver", name}});
   } else {
     // A chat that limits the rate is no fault.
-    if (!had_problem && outcome.retry_after == absl::ZeroDuration())
+    if (!had_problem && !outcome.limits_rate)
       member_.log.Warn("cannot post to a receiver, so its events wait",
                        {{"receiver", name}, {"reason", outcome.problem}});
     ++feed.failures;
@@ -283,19 +294,22 @@ void Deliveries::TryReceiver(const Caller& caller, v1::TryReceiverRequest reques
                  ++last_trial_);
   record->set_event(event.SerializeAsString());
   trials_[last_trial_] = std::move(done);
-  poster_.Post({entry->second.receiver, {record}, kTrialTimeLimit},
-               lifetime_.Guard([this, number = last_trial_, record](const Poster::Outcome& outcome) {
-                 auto trial = trials_.extract(number);
-                 if (trial.empty()) return;
-                 v1::TryReceiverResponse response;
-                 response.set_member(member_.member_name);
-                 v1::Event& posted = *response.mutable_event() = EventOfRecord(*record);
-                 posted.set_text(SentenceOf(posted, QuotePlainly));
-                 if (outcome.delivered > 0) return trial.mapped()(std::move(response));
-                 trial.mapped()(absl::FailedPreconditionError(
-                     absl::StrCat("member ", member_.member_name, " cannot post to receiver ", posted.item(),
-                                  ": ", outcome.problem)));
-               }));
+  poster_.Post(
+      {entry->second.receiver, {record}, kTrialTimeLimit},
+      lifetime_.Guard([this, number = last_trial_, record](const Poster::Outcome& outcome) {
+        auto trial = trials_.extract(number);
+        if (trial.empty()) return;
+        v1::TryReceiverResponse response;
+        response.set_member(member_.member_name);
+        v1::Event& posted = *response.mutable_event() = EventOfRecord(*record);
+        posted.set_text(SentenceOf(posted, QuotePlainly));
+        if (const auto feed = feeds_.find(posted.item()); feed != feeds_.end() && outcome.delivered > 0)
+          feed->second.due = {};
+        if (outcome.delivered > 0) return trial.mapped()(std::move(response));
+        trial.mapped()(absl::FailedPreconditionError(absl::StrCat("member ", member_.member_name,
+                                                                  " cannot post to receiver ", posted.item(),
+                                                                  ": ", outcome.problem)));
+      }));
 }
 
 // --- Reporting ---
@@ -330,6 +344,10 @@ void Deliveries::AddFindings(v1::DiagnoseResponse* out) const {
     warn(member_.kernel.self().value(), MessageText(std::string(file_problem_.message())),
          "mend the file. Until then, the member keeps its earlier receivers, and cannot start again");
   for (const auto& [name, feed] : feeds_) {
+    if (!Leads() && feed.differs_since_ms.has_value() &&
+        member_.journal.NowMs() - *feed.differs_since_ms >= kFailingIsBehindAfterMs)
+      warn(member_.kernel.self().value(), "the leader has other kinds or prefixes for receiver " + name,
+           "give each member the same --receivers-file. The leader's file decides what is posted");
     const int64_t oldest_ms = feed.oldest_waiting_ms.value_or(member_.journal.NowMs());
     if (member_.journal.NowMs() - oldest_ms <
         (feed.problem.empty() ? kSlowIsBehindAfterMs : kFailingIsBehindAfterMs))

@@ -60,6 +60,7 @@ class Deliveries {
     JournalMarks passed;
     std::string problem;
     std::optional<int64_t> oldest_waiting_ms;
+    std::optional<int64_t> differs_since_ms;  // The leader has other kinds or prefixes.
     bool is_busy = false;
     std::shared_ptr<std::atomic<bool>> is_cancelled;  // of the batch under way
     absl::Duration pause;                             // after the last failure

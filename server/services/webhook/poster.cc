@@ -3,6 +3,7 @@
 #include <openssl/hmac.h>
 
 #include <array>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <utility>
@@ -24,7 +25,7 @@ namespace cairn::server {
 namespace {
 
 // The leader shares its progress after each batch, so this bounds what the next leader repeats.
-constexpr absl::Duration kLongestBatch = absl::Seconds(1);
+constexpr std::chrono::seconds kLongestBatch(1);
 constexpr size_t kMostReceiverAnswerBytes = 1 << 20;
 
 // The event is no part of the top level, because chats give their own meaning to names such as `type`.
@@ -66,6 +67,7 @@ std::string RequestOfPost(const Receiver& receiver, const JournalRecord& record)
 void NoteRefusedPost(const HttpAnswer& answer, Poster::Outcome* outcome) {
   outcome->problem = absl::StrCat("it answers HTTP ", answer.status,
                                   answer.status / 100 == 3 ? ", and cairn follows no redirect" : "");
+  outcome->limits_rate = answer.status == 429;
   const auto header = answer.headers.find("Retry-After");
   if (uint32_t seconds = 0; header != answer.headers.end() && absl::SimpleAtoi(header->second, &seconds))
     outcome->retry_after = absl::Seconds(seconds);
@@ -98,11 +100,11 @@ class Poster::Worker {
     const std::shared_ptr<boost::asio::ssl::context> tls = TlsFor(receiver);
     const ClientConnection::Route route{
         .url = {receiver.url.host, receiver.url.port, receiver.url.tls}, .tls = tls.get(), .proxy = *proxy};
-    const absl::Time end = absl::Now() + kLongestBatch;
+    const auto end = std::chrono::steady_clock::now() + kLongestBatch;
     Outcome outcome;
     std::unique_ptr<ClientConnection> connection;
     while (outcome.delivered < batch.records.size() && outcome.problem.empty() && !*batch.is_cancelled &&
-           absl::Now() < end) {
+           std::chrono::steady_clock::now() < end) {
       const bool is_reused = connection != nullptr && connection->IsOpenAndQuiet();
       bool is_open = is_reused;
       if (is_reused) {
@@ -118,6 +120,9 @@ class Poster::Worker {
                                           kMostReceiverAnswerBytes);
       if (answer.passes()) {
         ++outcome.delivered;
+      } else if (connection->status_of_head() / 100 == 2) {
+        ++outcome.delivered;  // Nobody needs the body, which is too long or broken.
+        connection = nullptr;
       } else if (answer.status != 0) {
         NoteRefusedPost(answer, &outcome);
       } else if (is_reused && !connection->is_late()) {

@@ -31,6 +31,7 @@ class Poster {
     size_t delivered = 0;  // The receiver has accepted so many of the first records.
     std::string problem = {};
     absl::Duration retry_after = absl::ZeroDuration();  // as the receiver has asked
+    bool limits_rate = false;
   };
 
   explicit Poster(Loop& loop);

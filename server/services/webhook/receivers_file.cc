@@ -1,5 +1,7 @@
 #include "server/services/webhook/receivers_file.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <utility>
@@ -8,6 +10,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "common/formats/yaml_reader.h"
 #include "common/message_text.h"
@@ -28,9 +32,14 @@ absl::Status WrongAt(const Node& node, absl::string_view cause) {
       absl::StrCat("line ", (node.key.empty() ? node.position : node.key_position).line, ": ", cause));
 }
 
+uint64_t HashOfSetting(const std::string& text) { return XXH3_64bits(text.data(), text.size()); }
+
 absl::StatusOr<Secret> ReadSigningKey(const std::string& path) {
   absl::StatusOr<std::string> text = ReadSavedText("secret", path);
-  if (!text.ok()) return text.status();
+  // Somebody may have written the secret itself instead of a file's name.
+  if (!text.ok())
+    return absl::InvalidArgumentError(
+        absl::StrReplaceAll(text.status().message(), {{path, "that secret-file names"}}));
   const Secret encoded = Secret::Take(&*text);
   const absl::string_view trimmed =
       absl::StripAsciiWhitespace({encoded.Reveal().data(), encoded.Reveal().size()});
@@ -65,6 +74,12 @@ class ReceiverReader {
     for (const Node& field : node.children) {
       if (const absl::Status status = Take(field); !status.ok()) return WrongAt(field, status.message());
     }
+    if (const absl::Status status = CheckPrefixes(); !status.ok())
+      return WrongAt(*node.Find("prefixes"), status.message());
+    std::ranges::sort(kinds_);
+    std::ranges::sort(prefixes_);
+    receiver_.filter_hash =
+        HashOfSetting(absl::StrCat(absl::StrJoin(kinds_, ","), "\n", absl::StrJoin(prefixes_, ",")));
     absl::StatusOr<EventFilter> filter = EventFilter::Of(std::move(kinds_), std::move(prefixes_));
     if (!filter.ok()) return WrongAt(node, filter.status().message());
     receiver_.filter = *std::move(filter);
@@ -72,6 +87,18 @@ class ReceiverReader {
   }
 
  private:
+  // These mistakes would silently keep events from the receiver.
+  absl::Status CheckPrefixes() const {
+    for (const std::string& prefix : prefixes_) {
+      if (absl::StrContains(prefix, ',') || absl::StrContains(prefix, '*'))
+        return absl::InvalidArgumentError(absl::StrCat(
+            QuotedInMessage(prefix), " is no prefix: write a list like [shop/, default/cart], without a *"));
+    }
+    const auto is_audit = [](const std::string& kind) { return kind.starts_with("audit"); };
+    if (prefixes_.empty() || std::ranges::none_of(kinds_, is_audit)) return absl::OkStatus();
+    return absl::InvalidArgumentError("audit events have no name: give them a receiver without prefixes");
+  }
+
   absl::Status Take(const Node& field) {
     if (field.key == "kinds") return ReadTexts(field, &kinds_);
     if (field.key == "prefixes") return ReadTexts(field, &prefixes_);
@@ -102,6 +129,7 @@ class ReceiverReader {
     if (!url.ok() || url->host.empty())
       return absl::InvalidArgumentError("write the url like https://HOST/PATH");
     receiver_.url = *std::move(url);
+    receiver_.url_hash = HashOfSetting(text);
     return absl::OkStatus();
   }
 

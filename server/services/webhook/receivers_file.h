@@ -6,6 +6,7 @@
 #ifndef CAIRN_SERVER_SERVICES_WEBHOOK_RECEIVERS_FILE_H_
 #define CAIRN_SERVER_SERVICES_WEBHOOK_RECEIVERS_FILE_H_
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,9 @@ struct Receiver {
   Secret key;               // for signatures; empty: the posts have none
   std::string authorities;  // PEM; empty: those of the system
   EventFilter filter;
+  // These hashes show a change of the settings.
+  uint64_t url_hash = 0;
+  uint64_t filter_hash = 0;
 };
 
 // An empty path gives no receivers. Errors are INVALID_ARGUMENT, and name the file and the line.

@@ -91,11 +91,14 @@ class DraftEditor {
   }
 
  private:
-  // An edit asks for a new review, and a rebase does not.
+  // An edit or a reason asks for a new review, and a rebase does not.
   void SetReview(const ConfigDraftRecord& former) {
-    record_.clear_rejection();
-    if (command_.is_rebase()) record_.set_comment(former.comment());
-    if (command_.is_rebase() && former.has_rejection()) *record_.mutable_rejection() = former.rejection();
+    if (command_.is_rebase()) {
+      record_.set_comment(former.comment());
+      if (former.has_rejection()) *record_.mutable_rejection() = former.rejection();
+    } else if (command_.has_comment() || command_.has_guard() || command_.edit().ByteSizeLong() > 0) {
+      record_.clear_rejection();
+    }
     if (command_.has_comment()) record_.set_comment(command_.comment());
   }
 
@@ -267,11 +270,15 @@ ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, Conf
   ConfigResult nobody;
   ConfigResult* out = result == nullptr ? &nobody : result;
   const std::optional<ConfigHead> before = command.publish().abort_rollout() ? tables.Head() : std::nullopt;
+  const std::optional<ConfigDraftRecord> draft =
+      command.has_edit_draft() ? tables.Draft(command.edit_draft().draft()) : std::nullopt;
   const ClientError error = ApplyConfigChange(command, OwnerFor(user, *txn), tables, out);
   if (error != ClientError::kOk) return error;
   if (command.has_clearance() && (!out->unchanged() || command.publish().has_guard()))
     RecordClearance(command, *out, &tables);
-  NoteConfigChange(command, *out, before.has_value() && RolloutRuns(*before) ? &before->rollout() : nullptr,
+  NoteConfigChange(command, *out,
+                   {.rollout = before.has_value() && RolloutRuns(*before) ? &before->rollout() : nullptr,
+                    .draft_has_waited = draft.has_value() && AwaitsReview(*draft)},
                    txn);
   return ClientError::kOk;
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "storage/tables/config/protection.h"
 
 namespace cairn::storage {
 namespace {
@@ -45,7 +46,7 @@ ChangeNote NoteOnPublication(const internal::ConfigPublication& publication,
 }  // namespace
 
 void NoteConfigChange(const internal::ConfigCommand& command, const internal::ConfigResult& result,
-                      const internal::ConfigRolloutRecord* ended, TableTxn* txn) {
+                      const BeforeConfigChange& before, TableTxn* txn) {
   uint64_t release = 0;
   const auto note = [&](ChangeNote each) {
     each.name = command.namespace_();
@@ -54,7 +55,8 @@ void NoteConfigChange(const internal::ConfigCommand& command, const internal::Co
   };
   if (command.has_edit_draft()) {
     const internal::ConfigDraftEdit& edit = command.edit_draft();
-    note({.type = "draft.edited",
+    const bool asks = AwaitsReview(result.draft()) && (!before.draft_has_waited || edit.has_comment());
+    note({.type = asks ? "draft.waiting" : "draft.edited",
           .item = edit.draft(),
           .user = edit.author(),
           .cause = result.draft().comment()});
@@ -68,8 +70,8 @@ void NoteConfigChange(const internal::ConfigCommand& command, const internal::Co
     note({.type = "draft.discarded", .item = command.discard_draft().draft()});
   } else if (command.has_publish()) {
     if (result.unchanged() && !command.publish().has_guard()) return;
-    if (ended != nullptr && !result.unchanged()) {
-      note(NoteOnRollout("rollout.aborted", *ended, command.publish().author(),
+    if (before.rollout != nullptr && !result.unchanged()) {
+      note(NoteOnRollout("rollout.aborted", *before.rollout, command.publish().author(),
                          absl::StrCat("release ", result.release().number(), " was published instead")));
     }
     note(NoteOnPublication(command.publish(), result));

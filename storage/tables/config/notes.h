@@ -9,9 +9,14 @@
 
 namespace cairn::storage {
 
-// Call this after the command has succeeded. `ended` is the rollout that a publication has aborted, or null.
+struct BeforeConfigChange {
+  const internal::ConfigRolloutRecord* rollout = nullptr;  // only if a publication aborts it
+  bool draft_has_waited = false;                           // as AwaitsReview() said
+};
+
+// Call this after the command has succeeded. A `draft.waiting` holds only if a protection demands a review.
 void NoteConfigChange(const internal::ConfigCommand& command, const internal::ConfigResult& result,
-                      const internal::ConfigRolloutRecord* ended, TableTxn* txn);
+                      const BeforeConfigChange& before, TableTxn* txn);
 
 }  // namespace cairn::storage
 

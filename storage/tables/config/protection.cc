@@ -75,6 +75,10 @@ bool HasEditor(const internal::ConfigEditors& editors, const internal::ConfigPer
   });
 }
 
+bool AwaitsReview(const internal::ConfigDraftRecord& draft) {
+  return !draft.editors().persons().empty() && !draft.has_rejection();
+}
+
 void SetEditors(const internal::ConfigDraftEdit& edit, const internal::ConfigDraftRecord* former,
                 internal::ConfigDraftRecord* next) {
   next->clear_editors();

@@ -24,6 +24,8 @@ void RecordClearance(const internal::ConfigCommand& command, const internal::Con
                      ConfigTables* tables);
 
 bool HasEditor(const internal::ConfigEditors& editors, const internal::ConfigPerson& person);
+// False if it was turned down, or if its editors are unknown, because nobody can release it then.
+bool AwaitsReview(const internal::ConfigDraftRecord& draft);
 // Gives `next` the editors that the draft has after `edit`. `former` is null for a new draft.
 void SetEditors(const internal::ConfigDraftEdit& edit, const internal::ConfigDraftRecord* former,
                 internal::ConfigDraftRecord* next);

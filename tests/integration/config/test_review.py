@@ -64,7 +64,14 @@ def test_a_rejection_lasts_until_an_editor_answers_it(cluster, people):
     assert code == "FAILED_PRECONDITION" and 'bob has turned the draft next down: "the database takes 20"' in text
     assert cluster.users["cat"].Config.GetDraft(namespace=name, draft="next").draft.comment == "ticket 4711"
 
-    ann("config", "draft", "comment", name, "next", "-m", "it takes 50 since Monday")
+    cluster.users["cat"].Config.EditDraft(namespace=name, draft="next")
+    assert "blank" in cat("config", "draft", "comment", name, "next", "-m", " ", code=None)
+    assert told in ann("config", "draft", "list", name)
+    assert ann("events", "--kind=draft.waiting", f"--prefix={name}").count("\n") == 1
+    cat("config", "draft", "comment", name, "next", "-m", "it takes 50 since Monday")
+    assert ann("events", "--kind=draft.waiting", f"--prefix={name}").count("\n") == 2
+    revision = cat.json("config", "draft", "show", name, "next")["draft"]["revision"]
+    assert "edited" in cat("config", "publish", name, "next", f"--draft-revision={revision}", code=1)
     assert "it takes 50" in bob("config", "draft", "waiting")
     release(bob, name, "-m", "checked")
     assert cluster.root.Config.GetRelease(namespace=name).release.comment == "checked"

@@ -1,6 +1,7 @@
 """The journal: what it records, who may read it, and what it outlasts."""
 
 import json
+import pathlib
 import shutil
 import subprocess
 import time
@@ -221,6 +222,23 @@ def test_all_members_have_the_same_events_after_crashes_and_a_snapshot(server, c
         cairn = client_of(cli, cluster).using(f"--user=root:{password_of('root')}")
         assert "registered  by root" in cairn("service", "history", "web")
         assert "meanwhile" in cairn("auth", "audit")
+
+
+def test_a_member_gets_its_own_events_back_although_it_has_a_new_one_first(server):
+    with secured(server, members=3, flags=["--election-timeout=2000"]) as cluster:
+        late = (cluster.leader() + 1) % 3
+        others = [cluster.members[number] for number in range(3) if number != late]
+        despite_elections(lambda: cluster.caller(late, cluster.root.token).Auth.RoleAdd(name="earlier"))
+        wait_until(lambda: all(journal_at(cluster, at, search="earlier") for at in range(3)), PATIENCE, "the copies")
+        for member in cluster.members:
+            member.terminate()
+        shutil.rmtree(pathlib.Path(cluster.members[late].data_dir) / "events")
+        cluster.members[late].start()
+        refused = lambda: ask_http(cluster.endpoints[late], "POST", "/v3/auth/role/add", {"name": "x"})  # noqa: E731
+        wait_until(refused, PATIENCE, "a refusal")
+        for member in others:
+            member.start()
+        wait_until(lambda: journal_at(cluster, late, search="earlier"), PATIENCE, "the member's own event")
 
 
 def test_a_follower_moves_to_another_member_without_a_gap_or_a_repeat(server, cli, tmp_path):

@@ -1,12 +1,15 @@
 """Services, rollouts and drafts that need a person: in metrics, in cairn doctor and in a chat."""
 
+import json
 import re
 
 import pytest
 from harness import prometheus
+from harness import zookeeper as zk
 from harness.api import SOURCE_ROOT
-from harness.auth import AuthCluster, ask_http, fixed_token, grant, secured
+from harness.auth import AuthCluster, ask_http, fixed_token, grant, open_ports, secured
 from harness.consul import ConsulApi
+from harness.eureka import Eureka
 from harness.logins import client_of
 from harness.protections import edit_of
 from harness.receivers import Receiver, write_receivers
@@ -77,6 +80,60 @@ def test_planned_ends_raise_nothing_and_a_failed_majority_does(cli, cluster):
     wait_until(lambda: not troubles(member), PATIENCE, "the end of the trouble", 0.2)
     for watch in watches:
         watch.cancel()
+
+
+def test_a_planned_stop_after_a_crash_raises_nothing_and_a_flood_hides_nothing(cli, server):
+    with AuthCluster(server, flags=FLAGS) as cluster:
+        cairn, root, member = client_of(cli, cluster), cluster.root, cluster.members[0]
+        watches = [root.Registry.Watch.stream(service=name) for name in ("stops", "drains", "floods")]
+        for name in ("stops", "drains"):
+            register(root, name, "bc", ttl_s=3600)
+            register(root, name, "a", ttl_s=2, remove_after_s=1)
+        wait_until(lambda: cairn("events", "--kind=instance.removed").count("\n") == 2, PATIENCE, "two crashes", 0.2)
+        for each in "bc":
+            cairn("service", "deregister", "stops", each)
+            cairn("service", "drain", "drains", each)
+        register(root, "floods", "abc", ttl_s=3600)
+        for number in range(300):
+            register(root, "floods", "c", ttl_s=3600, version=str(number))
+        report(root, "floods", "ab")
+        await_trouble(member, "service-mostly-down", "default/floods")
+        wait_until(lambda: "service.mostly-down" in cairn("events", "--kind=service"), PATIENCE, "the event", 0.5)
+        wait_until(lambda: cairn("events", "--kind=instance.flood").count("floods"), PATIENCE, "the sum", 0.5)
+        assert troubles(member) == {("service-mostly-down", "default/floods"): 1}
+        for watch in watches:
+            watch.cancel()
+
+
+def test_a_service_dies_through_each_api(server):
+    flags = [*FLAGS, "--zookeeper-services-path=/services"]
+    with zk.ZooKeeperCluster(server, members=1, flags=flags, start=False) as cluster:
+        open_ports(cluster)
+        cluster.start()
+        member = cluster.members[0]
+        eureka, consul = Eureka(member), ConsulApi(member.endpoint)
+        for app, status in (("REPORTS", "DOWN"), ("STOPS", "OUT_OF_SERVICE")):
+            eureka.register(app, "a", status="UP", lastDirtyTimestamp="1000")
+            eureka.register(app, "a", status=status, lastDirtyTimestamp="2000")
+        eureka.register("EXPIRES", "a", status="UP", leaseInfo={"durationInSecs": 2})
+        for status in ("passing", "critical"):
+            check = {"CheckID": "k", "Name": "k", "Status": status, "ServiceID": "c"}
+            service = {"Service": "external", "ID": "c", "Port": 80}
+            consul.put("catalog/register", {"Node": "ext", "Address": "10.1.1.1", "Service": service, "Check": check})
+        dies, watcher = cluster.session(timeout_ms=4000), cluster.session(timeout_ms=40000)
+        dies.do(zk.create("/services"))
+        for name in ("watched", "job"):
+            node = json.dumps({"name": name, "id": "a", "address": "10.0.0.1", "port": 700}).encode()
+            dies.pipeline([zk.create(f"/services/{name}"), zk.create(f"/services/{name}/a", node, zk.EPHEMERAL)])
+
+        def has_all():
+            watcher.do(zk.children("/services/watched", True))
+            watcher.do(zk.children("/services/job", False))
+            return {name.lower() for _, name in troubles(member)} == {
+                f"default/{name}" for name in ("reports", "expires", "external", "watched")
+            }
+
+        wait_until(has_all, PATIENCE, "the troubles", 0.5)
 
 
 def test_lookups_keep_a_dead_service_visible(cluster):

@@ -3,6 +3,7 @@
 import base64
 import hmac
 import json
+import re
 import ssl
 import subprocess
 
@@ -105,6 +106,50 @@ def test_no_event_is_lost_or_reordered_when_leaders_are_killed(server, tmp_path)
         assert releases(chat) == list(range(1, newest + 1))
 
 
+def test_a_member_that_was_away_posts_the_events_of_others_in_their_order(server, tmp_path):
+    chat = Receiver(kinds=["audit.call"])
+    with AuthCluster(server, members=3, flags=["--election-timeout=2000", write_receivers(tmp_path, chat)]) as cluster:
+        cluster.lead_from(0)
+        cluster.members[2].terminate()
+        for number in range(4):
+            despite_elections(lambda number=number: cluster.caller(number % 2).Auth.RoleAdd(name=f"role-{number}"))
+            other, search = cluster.caller(1 - number % 2).Events, f"role-{number}"
+            wait_until(lambda at=other, text=search: at.ListEvents(search=text).events, PATIENCE, "the copy")
+        cluster.members[2].start()
+        cluster.wait_until_ready()
+        cluster.lead_from(2)
+
+        def roles():
+            return re.findall(r"role-(\d)", "".join(each["text"] for each in chat.events()))
+
+        with chat:
+            wait_until(lambda: len(roles()) == 4, PATIENCE, "the events")
+        assert roles() == list("0123")
+
+
+def test_a_repaired_receiver_does_not_wait_out_its_pause_and_its_body_does_not_count(server, cli, tmp_path):
+    with Receiver() as chat, AuthCluster(server, flags=[write_receivers(tmp_path, chat)]) as cluster:
+        chat.status, chat.headers = 503, {"Retry-After": "3600"}
+        publish(cluster.root, "shop/prod/cart", 1)
+        cluster.members[0].await_log("cannot post to a receiver")
+        chat.status, chat.headers, chat.keeps_connections = 200, {"Content-Length": "10"}, False
+        client_of(cli, cluster)("events", "try", "chat")
+        publish(cluster.root, "shop/prod/cart", 2)
+        wait_until(lambda: len(chat.posts) >= 3, PATIENCE, "the events")
+        assert [post.event["release"] for post in chat.posts] == ["0", "1", "2"]
+
+
+def test_doctor_names_a_file_that_differs_from_that_of_the_leader(server, cli, tmp_path):
+    with AuthCluster(server, members=3, flags=["--election-timeout=2000"], start=False) as cluster:
+        for number, member in enumerate(cluster.members):
+            (folder := tmp_path / str(number)).mkdir()
+            same = Receiver("same", prefixes=["a", "b"] if number else ["b", "a"])
+            member.command.append(write_receivers(folder, same, Receiver(prefixes=["a", "b"] if number else ["a"])))
+        cluster.start()
+        found = wait_until(lambda: findings(client_of(cli, cluster)), PATIENCE, "a finding", 0.5)
+        assert all(text.endswith("the leader has other kinds or prefixes for receiver chat") for text in found)
+
+
 def test_a_new_receiver_needs_no_restart_and_gets_no_old_events(server, cli, tmp_path):
     with Receiver() as chat, AuthCluster(server, flags=[write_receivers(tmp_path)]) as cluster:
         cairn = client_of(cli, cluster)
@@ -146,7 +191,10 @@ GOOD = "receivers:\n  - name: chat\n    url: https://chat.example/secret-path\n"
         (GOOD + "    kinds: [releases]\n", 'no event is of the kind "releases": choose from audit, draft'),
         (GOOD + "    kinds: []\n", "line 4: kinds must be a list"),
         (GOOD + "    secret_file: x\n", 'line 4: a receiver has no "secret_file"'),
-        (GOOD + "    secret-file: missing\n", "missing"),
+        (GOOD + "    secret-file: whsec_secret-path\n", "cannot read the secret file that secret-file names"),
+        (GOOD + "    prefixes: shop/, pay/\n", 'line 4: "shop/, pay/" is no prefix'),
+        (GOOD + "    prefixes: [shop/*]\n", "without a *"),
+        (GOOD + "    kinds: [audit]\n    prefixes: [shop/]\n", "audit events have no name"),
         (GOOD + "    secret-file: short.secret\n", "24 to 64 bytes in base64"),
         (GOOD.replace("https://", "ftp://"), "line 3: write the url like"),
         (GOOD + GOOD.partition("\n")[2], "two receivers have the name chat"),

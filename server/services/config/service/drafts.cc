@@ -70,6 +70,8 @@ void Drafts::EditDraft(const Caller& caller, v1::EditDraftRequest request, Done<
   if (status.ok()) status = CheckGuardOfEdit(request.edit());
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (status.ok()) status = CheckConfigText("comment", request.comment(), config_limits::kCommentBytes);
+  if (status.ok() && request.has_comment() && absl::StripAsciiWhitespace(request.comment()).empty())
+    status = absl::InvalidArgumentError("the comment is blank: give a reason, or leave the comment out");
   if (!status.ok()) return done(status);
   // Whether an item is a secret must be decided before its value reaches the log, so the member catches up.
   const bool reads_state =
@@ -208,8 +210,9 @@ void Drafts::ProposeEdit(const Caller& caller, DraftChange change, Done<v1::Edit
     // The command carries the editors of a rebased draft, because somebody may restart that draft meanwhile.
     if (change.rebased_editors.has_value()) *edit->mutable_editors() = *change.rebased_editors;
     edit->set_keeps_editors(change.is_rebase);
-    const bool is_editor =
-        change.is_rebase ? change.decides_conflict : edit->has_guard() || edit->edit().ByteSizeLong() > 0;
+    const bool is_editor = change.is_rebase
+                               ? change.decides_conflict
+                               : edit->has_guard() || edit->has_comment() || edit->edit().ByteSizeLong() > 0;
     if (absl::Status status = protections_.NameEditor(caller, command.namespace_(), is_editor, edit);
         !status.ok())
       return done(status);

@@ -51,11 +51,6 @@ std::string ActionOfEmergency(const internal::ConfigEmergency& emergency) {
   }
 }
 
-// Nobody can release a draft whose editors are unknown.
-bool AwaitsReview(const internal::ConfigDraftRecord& draft) {
-  return !draft.editors().persons().empty() && !draft.has_rejection();
-}
-
 }  // namespace
 
 void Protections::AdmitRoot(const Caller& caller, const std::string& scope, Checked done) {
@@ -189,7 +184,7 @@ void Protections::ListWaitingDrafts(const Caller& caller, const v1::ListWaitingD
         continue;
       for (const auto& [name, draft] : name_space.drafts) {
         const internal::ConfigEditors& editors = draft.record.editors();
-        if (AwaitsReview(draft.record) && ReviewObstacle(facts.caller, &editors).empty())
+        if (storage::AwaitsReview(draft.record) && ReviewObstacle(facts.caller, &editors).empty())
           waiting.push_back(ShownDraft(name_space.name, name, draft.record, draft.mod_revision));
       }
     }
@@ -212,7 +207,8 @@ bool Protections::DemandsReview(const std::string& name) const {
 std::optional<int64_t> Protections::WaitsForReviewSince(const ConfigNamespace& name_space) const {
   std::optional<int64_t> since;
   for (const auto& [name, draft] : name_space.drafts) {
-    if (AwaitsReview(draft.record)) since = std::min(since.value_or(INT64_MAX), draft.record.time_ms());
+    if (storage::AwaitsReview(draft.record))
+      since = std::min(since.value_or(INT64_MAX), draft.record.time_ms());
   }
   return since.has_value() && DemandsReview(name_space.name) ? since : std::nullopt;
 }

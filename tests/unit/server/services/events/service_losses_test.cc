@@ -3,17 +3,19 @@
 #include <string>
 
 #include "gtest/gtest.h"
+#include "tests/unit/server/services/registry/registry_fixture.h"
 
 namespace cairn::server {
 namespace {
 
-// The catalog is empty, so the registry has removed all instances.
+// An instance that a test does not put into the catalog counts as removed.
 class ServiceLossesTest : public testing::Test {
  protected:
   void Tell(v1::ServiceEvent::Kind kind, const std::string& id, v1::InstanceState state, bool is_automatic) {
     v1::Event event;
     event.set_automatic(is_automatic);
-    event.set_is_failure(state == v1::INSTANCE_STATE_CRITICAL);
+    event.set_is_failure(state == v1::INSTANCE_STATE_CRITICAL && kind == v1::ServiceEvent::KIND_CHANGED);
+    event.set_is_surely_unplanned(is_surely_unplanned_);
     v1::ServiceEvent& change = *event.mutable_service();
     change.set_namespace_("default");
     change.set_service("Web");
@@ -38,6 +40,7 @@ class ServiceLossesTest : public testing::Test {
   ServiceLosses losses_;
   int64_t now_ms_ = 1'800'000'000'000;
   bool is_watched_ = false;
+  bool is_surely_unplanned_ = false;
 };
 
 TEST_F(ServiceLossesTest, ADeadServiceCountsForAsLongAsItIsWatched) {
@@ -55,16 +58,47 @@ TEST_F(ServiceLossesTest, ADeadServiceCountsForAsLongAsItIsWatched) {
   EXPECT_TRUE(losses_.empty());
 }
 
-TEST_F(ServiceLossesTest, OnlyRepeatedLookupsShowACaller) {
+TEST_F(ServiceLossesTest, OnlySteadyLookupsShowACaller) {
   Crash("a");
   LostAfter(1);
-  losses_.OnLookup("default", "web", now_ms_);
+  const auto lost_after_lookups = [this](int count, int64_t pause_s) {
+    uint32_t lost = 0;
+    for (int each = 0; each < count; ++each) {
+      losses_.OnLookup("default", "web", now_ms_);
+      lost = LostAfter(pause_s);
+    }
+    return lost;
+  };
+  EXPECT_EQ(lost_after_lookups(3, 6), 0U);
   EXPECT_EQ(LostAfter(600), 0U);
-  losses_.OnLookup("default", "web", now_ms_);
-  EXPECT_EQ(LostAfter(30), 0U);
-  losses_.OnLookup("default", "web", now_ms_);
-  EXPECT_EQ(LostAfter(1), 1U);
-  EXPECT_EQ(LostAfter(180), 0U);
+  EXPECT_EQ(lost_after_lookups(20, 30), 1U);
+  EXPECT_EQ(LostAfter(90), 0U);
+  EXPECT_EQ(LostAfter(600), 0U);
+  // A person who looks often is gone before an alert's minute has passed.
+  lost_after_lookups(5, 3);
+  EXPECT_EQ(LostAfter(45), 0U);
+}
+
+TEST_F(ServiceLossesTest, TheCrashOfAClientThatAlwaysDeregistersCountsForAnHour) {
+  is_surely_unplanned_ = true;
+  Crash("a");
+  EXPECT_EQ(LostAfter(3500), 1U);
+  EXPECT_EQ(LostAfter(200), 0U);
+}
+
+TEST_F(ServiceLossesTest, AStartThatNeverSucceedsCountsLateAndOnlyForCallers) {
+  catalog_.BeginAt(storage::Revision(1));
+  catalog_.Load(KeyOf("Web", "new"), RecordOf("Web", "new", {.state = v1::INSTANCE_STATE_CRITICAL}),
+                storage::Revision(1));
+  Tell(v1::ServiceEvent::KIND_REGISTERED, "new", v1::INSTANCE_STATE_CRITICAL, false);
+  is_watched_ = true;
+  EXPECT_EQ(LostAfter(290), 0U);
+  EXPECT_EQ(LostAfter(20), 1U);
+  is_watched_ = false;
+  EXPECT_EQ(LostAfter(60), 0U);
+  is_watched_ = true;
+  catalog_.Load(KeyOf("Web", "old"), RecordOf("Web", "old"), storage::Revision(1));
+  EXPECT_EQ(LostAfter(1), 0U);
 }
 
 TEST_F(ServiceLossesTest, ASuccessorOrADeregistrationEndsALoss) {
