@@ -24,7 +24,8 @@ inline constexpr char kConsulWarningWeightKey[] = "consul-warning-weight";
 // A check's id follows it. The value is the loopback host that the check's URL named. It is not a
 // field of the check, because a check that changes starts again as critical.
 inline constexpr char kConsulCheckHostPrefix[] = "consul-check-host-";
-inline constexpr char kEurekaDirtyKey[] = "eureka-dirty";  // Every registration through that API has it.
+inline constexpr char kEurekaDirtyKey[] = "eureka-dirty";    // Every registration through that API has it.
+inline constexpr char kEurekaStatusKey[] = "eureka-status";  // only OUT_OF_SERVICE and UNKNOWN
 inline constexpr char kEurekaHostKey[] = "eureka-host";
 inline constexpr char kEurekaAmazonZoneKey[] = "eureka-dc-availability-zone";
 

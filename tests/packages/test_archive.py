@@ -72,7 +72,8 @@ def test_the_archive_has_static_programs_with_their_files_and_licences(archive):
     unit = (archive / "lib/systemd/system/cairnd.service").read_text()
     assert "/usr/local/bin/cairnd --config-file=/usr/local/etc/cairn/cairnd.yaml" in unit
     assert (archive / "share/cairn/cairnd.yaml").is_file() and not (archive / "etc").exists()
-    assert sorted(os.listdir(archive / "share/cairn/monitoring")) == ["alertmanager.yaml", "alerts.yaml", "dashboard.json"]
+    monitoring = sorted(os.listdir(archive / "share/cairn/monitoring"))
+    assert monitoring == ["alertmanager.yaml", "alerts.yaml", "dashboard.json"]
     assert (archive / "share/man/man1/cairn-config-set.1").is_file()
 
     documents = archive / "share/doc/cairn"

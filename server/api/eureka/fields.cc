@@ -24,9 +24,9 @@ v1::InstanceState StateOf(InstanceStatus status) {
 void SetOwnStatus(InstanceStatus status, v1::Instance* instance) {
   instance->set_state(StateOf(status));
   if (status == InstanceStatus::kOutOfService || status == InstanceStatus::kUnknown) {
-    (*instance->mutable_metadata())[kStatusKey] = NameOf(status);
+    (*instance->mutable_metadata())[meaning::kEurekaStatusKey] = NameOf(status);
   } else {
-    instance->mutable_metadata()->erase(kStatusKey);
+    instance->mutable_metadata()->erase(meaning::kEurekaStatusKey);
   }
 }
 
@@ -44,7 +44,8 @@ InstanceStatus ShownStatus(const v1::Instance& instance) {
   }
   if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED)
     return instance.note() == kUnknownNote ? InstanceStatus::kUnknown : InstanceStatus::kDown;
-  const InstanceStatus own = ParseStatus(StoredText(instance, kStatusKey)).value_or(InstanceStatus::kDown);
+  const InstanceStatus own =
+      ParseStatus(StoredText(instance, meaning::kEurekaStatusKey)).value_or(InstanceStatus::kDown);
   return StateOf(own) == v1::INSTANCE_STATE_CRITICAL && !instance.expired() ? own : InstanceStatus::kDown;
 }
 

@@ -20,7 +20,6 @@ namespace cairn::server::eureka {
 
 // The keys of metadata that hold Eureka's own fields. A field with its default value has no key.
 inline constexpr const char* kHostKey = meaning::kEurekaHostKey;
-inline constexpr char kStatusKey[] = "eureka-status";  // if CRITICAL means another status than DOWN
 inline constexpr const char* kDirtyKey = meaning::kEurekaDirtyKey;
 inline constexpr char kRenewalKey[] = "eureka-renewal";
 inline constexpr char kDurationKey[] =

@@ -73,7 +73,7 @@ bool IsOutdated(const CatalogInstance& stored, int64_t client_timestamp) {
 // A program that starts out of service keeps registering so after a deploy tool has set it UP.
 bool IsPutInService(const CatalogInstance& stored, const v1::Instance& registered) {
   const auto is_out = [](const v1::Instance& one) {
-    return ParseStatus(StoredText(one, kStatusKey)) == InstanceStatus::kOutOfService;
+    return ParseStatus(StoredText(one, meaning::kEurekaStatusKey)) == InstanceStatus::kOutOfService;
   };
   return stored.reported == v1::INSTANCE_STATE_PASSING && is_out(stored.shown) && is_out(registered);
 }

@@ -122,7 +122,7 @@ void ServiceLosses::CountLosses(Service& service, const Catalog& catalog, int64_
         catalog.FindInstance(verdict->name.name_space, verdict->name.service, id);
     const int64_t age_ms = now_ms - loss.time_ms;
     if (instance != nullptr) {
-      if (IsListedOnMerit(*instance) || IsTakenOutByHand(instance->shown)) return true;
+      if (IsListedOnMerit(*instance) || IsOutOnPurpose(instance->shown)) return true;
       loss.is_doubtful = false;
     } else if (loss.is_doubtful || (verdict->healthy > 0 && age_ms > kSmallerServiceIsNormalAfterMs)) {
       return true;
@@ -147,7 +147,7 @@ size_t ServiceLosses::CountStarts(Service& service, const Catalog& catalog, int6
       return false;
     const CatalogInstance* instance =
         catalog.FindInstance(verdict->name.name_space, verdict->name.service, id);
-    if (instance == nullptr || IsListedOnMerit(*instance) || IsTakenOutByHand(instance->shown)) return true;
+    if (instance == nullptr || IsListedOnMerit(*instance) || IsOutOnPurpose(instance->shown)) return true;
     ++late;
     return false;
   });

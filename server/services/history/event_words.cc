@@ -202,12 +202,18 @@ bool IsTakenOutByHand(const v1::Instance& instance) {
   return instance.draining() || instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED;
 }
 
+bool IsOutOnPurpose(const v1::Instance& instance) {
+  const auto status = instance.metadata().find(meaning::kEurekaStatusKey);
+  return IsTakenOutByHand(instance) ||
+         (status != instance.metadata().end() && status->second == "OUT_OF_SERVICE");
+}
+
 bool IsFailure(const InstanceChanged& change, const storage::ChangeAuthor& author) {
   if (change.before == nullptr || !IsListedOnMerit(*change.before)) return false;
   if (change.after == nullptr)
     return author.kind == AuthorKind::kExpiry || author.reason == internal::CommandSource::SESSION_EXPIRED;
   const v1::Instance& after = change.after->shown;
-  return !IsTakenOutByHand(after) && (after.held() || after.state() == v1::INSTANCE_STATE_CRITICAL);
+  return !IsOutOnPurpose(after) && (after.held() || after.state() == v1::INSTANCE_STATE_CRITICAL);
 }
 
 }  // namespace cairn::server

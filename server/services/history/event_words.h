@@ -27,6 +27,8 @@ std::optional<v1::ServiceEvent> EventOfChange(const InstanceChanged& change,
 
 // True for a drain, a maintenance and a state that somebody has set.
 bool IsTakenOutByHand(const v1::Instance& instance);
+// The same, or Eureka's client has registered it as out of service.
+bool IsOutOnPurpose(const v1::Instance& instance);
 // As cairn.v1.Event.is_failure.
 bool IsFailure(const InstanceChanged& change, const storage::ChangeAuthor& author);
 

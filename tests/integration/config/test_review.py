@@ -50,7 +50,9 @@ def test_a_rejection_lasts_until_an_editor_answers_it(cluster, people):
     ann("config", "set", name, "pool", "30", "--draft", "next", "-m", "ticket 4711")
     assert "config publish" in ann("config", "draft", "reject", name, "next", "-m", "no", code=1)
     assert "give a reason" in bob("config", "draft", "reject", name, "next", "-m", " ", code=None)
-    assert "has changed meanwhile" in bob("config", "draft", "reject", name, "next", "-mx", "--draft-revision=1", code=1)
+    assert "has changed meanwhile" in bob(
+        "config", "draft", "reject", name, "next", "-mx", "--draft-revision=1", code=1
+    )
     bob("config", "draft", "reject", name, "next", "-m", "the database takes 20")
     told = "turned down by bob: the database takes 20"
     for command in (["draft", "show", name, "next"], ["draft", "list", name], ["describe", name]):
@@ -67,9 +69,9 @@ def test_a_rejection_lasts_until_an_editor_answers_it(cluster, people):
     cluster.users["cat"].Config.EditDraft(namespace=name, draft="next")
     assert "blank" in cat("config", "draft", "comment", name, "next", "-m", " ", code=None)
     assert told in ann("config", "draft", "list", name)
-    assert ann("events", "--kind=draft.waiting", f"--prefix={name}").count("\n") == 1
+    assert ann("events", "--kind=draft.waiting", f"--prefix={name}").count("waits for a review") == 1
     cat("config", "draft", "comment", name, "next", "-m", "it takes 50 since Monday")
-    assert ann("events", "--kind=draft.waiting", f"--prefix={name}").count("\n") == 2
+    assert ann("events", "--kind=draft.waiting", f"--prefix={name}").count("waits for a review") == 2
     revision = cat.json("config", "draft", "show", name, "next")["draft"]["revision"]
     assert "edited" in cat("config", "publish", name, "next", f"--draft-revision={revision}", code=1)
     assert "it takes 50" in bob("config", "draft", "waiting")

@@ -115,7 +115,10 @@ def test_only_an_expiry_that_ends_something_is_told(cairn, cluster):
 
 
 def test_an_instance_from_zookeeper_has_the_true_cause_of_its_end(cairn, cluster):
-    sessions = {name: cluster.session(timeout_ms=4000 if name == "silent" else 30000) for name in ("closes", "deleted", "silent")}
+    sessions = {
+        name: cluster.session(timeout_ms=4000 if name == "silent" else 30000)
+        for name in ("closes", "deleted", "silent")
+    }
     sessions["closes"].pipeline([zk.create("/services"), zk.create("/services/shop")])
     for port, (name, session) in enumerate(sessions.items(), 7001):
         node = {"name": "shop", "id": name, "address": "10.0.0.1", "port": port}
@@ -232,7 +235,7 @@ def test_a_member_gets_its_own_events_back_although_it_has_a_new_one_first(serve
         wait_until(lambda: all(journal_at(cluster, at, search="earlier") for at in range(3)), PATIENCE, "the copies")
         for member in cluster.members:
             member.terminate()
-        shutil.rmtree(pathlib.Path(cluster.members[late].data_dir) / "events")
+        shutil.rmtree(pathlib.Path(cluster.members[late].flag("data-dir")) / "events")
         cluster.members[late].start()
         refused = lambda: ask_http(cluster.endpoints[late], "POST", "/v3/auth/role/add", {"name": "x"})  # noqa: E731
         wait_until(refused, PATIENCE, "a refusal")
@@ -245,7 +248,10 @@ def test_a_follower_moves_to_another_member_without_a_gap_or_a_repeat(server, cl
     with AuthCluster(server, members=3, flags=["--election-timeout=2000"]) as cluster:
         publish(cluster.root, "shop/prod/cart", 0)
         command = [*Cairn(cli, "--endpoints", ",".join(cluster.endpoints)).command, "-o", "json", "events", "-f"]
-        with (tmp_path / "out").open("w") as out, subprocess.Popen([*command, "--kind=release"], stdout=out) as follower:
+        with (
+            (tmp_path / "out").open("w") as out,
+            subprocess.Popen([*command, "--kind=release"], stdout=out) as follower,
+        ):
 
             def await_releases(count):
                 def releases():

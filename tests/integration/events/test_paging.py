@@ -65,7 +65,7 @@ def dead_services(pager):
 
 def test_a_dead_service_pages_its_team_with_a_link_that_opens(server, tmp_path):
     with secured(server) as cluster, Receiver("shop") as shop, Receiver("platform") as platform:
-        root = cluster.root
+        root, cluster.root.deadline_seconds = cluster.root, 600  # The watches must last.
         cluster.user("prometheus")
         grant(root, "prometheus", "service read", prefix=True)
         names = ("pricing", "search", "cart")

@@ -47,7 +47,9 @@ def register(caller, service, ids, **fields):
 
 
 def report(caller, service, ids, state="INSTANCE_STATE_CRITICAL"):
-    caller.Registry.Heartbeat(heartbeats=[{"instance": {"service": service, "id": each}, "state": state} for each in ids])
+    caller.Registry.Heartbeat(
+        heartbeats=[{"instance": {"service": service, "id": each}, "state": state} for each in ids]
+    )
 
 
 def await_removal(caller, service):
@@ -89,7 +91,9 @@ def test_a_planned_stop_after_a_crash_raises_nothing_and_a_flood_hides_nothing(c
         for name in ("stops", "drains"):
             register(root, name, "bc", ttl_s=3600)
             register(root, name, "a", ttl_s=2, remove_after_s=1)
-        wait_until(lambda: cairn("events", "--kind=instance.removed").count("\n") == 2, PATIENCE, "two crashes", 0.2)
+        wait_until(
+            lambda: cairn("events", "--kind=instance.removed").count("was removed") == 2, PATIENCE, "two crashes", 0.2
+        )
         for each in "bc":
             cairn("service", "deregister", "stops", each)
             cairn("service", "drain", "drains", each)
@@ -129,9 +133,9 @@ def test_a_service_dies_through_each_api(server):
         def has_all():
             watcher.do(zk.children("/services/watched", True))
             watcher.do(zk.children("/services/job", False))
-            return {name.lower() for _, name in troubles(member)} == {
-                f"default/{name}" for name in ("reports", "expires", "external", "watched")
-            }
+            found = {name.lower().removeprefix("default/") for _, name in troubles(member)}
+            assert found == {"reports", "expires", "external", "watched"}
+            return True
 
         wait_until(has_all, PATIENCE, "the troubles", 0.5)
 
@@ -191,7 +195,9 @@ def test_a_rollout_is_named_while_it_waits_and_after_its_guard_has_aborted_it(cl
     version = next(watch).version
     config.ReportConfig(namespace=name, client_id="c1", version=version, rejected=True, reason="pool=a-value is bad")
     post = chat.await_post("rollout.aborted", name)
-    assert post.text.startswith(f"The rollout of release 2 of `{name}` was aborted in step 1 of 2 by the cluster: `guard: ")
+    assert post.text.startswith(
+        f"The rollout of release 2 of `{name}` was aborted in step 1 of 2 by the cluster: `guard: "
+    )
     assert b"a-value" not in post.body
     assert [each for each in troubles(member) if each[0].startswith("rollout")] == [("rollout-aborted", name)]
     cairn("config", "set", name, "pool", "3")
@@ -210,7 +216,9 @@ def test_names_need_a_right_and_have_a_bound(server):
         root.Config.Protect(protection={"scope": "shop/prod", "review": True})
         for name in ("shop/prod/cart", "shop/test/cart"):
             root.Config.EditDraft(namespace=name, edit=edit_of(pool=1))
-        wait_until(lambda: troubles(member) == {("service-down", ""): 120, ("draft-waiting", ""): 1}, PATIENCE, "counts")
+        wait_until(
+            lambda: troubles(member) == {("service-down", ""): 120, ("draft-waiting", ""): 1}, PATIENCE, "counts"
+        )
         assert troubles(member, "no-such-token") == troubles(member)
         assert troubles(member, fixed_token(root, "ann")) == {
             ("service-down", "default/s007"): 1,

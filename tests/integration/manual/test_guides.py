@@ -41,8 +41,9 @@ def test_the_guide_on_alerts_shows_events_and_gives_prometheus_its_names(server,
         shell.using(CAIRN_USER="root", CAIRN_PASSWORD=password_of("root"))(commands)
         cluster.root.Config.Protect(protection={"scope": "shop/prod", "review": True})
         cluster.root.Config.EditDraft(namespace="shop/prod/cart", edit={"clear": True})
-        cluster.root.Registry.Register(instances=[{"namespace": "n", "service": "s", "id": "a", "address": "a", "ttl_s": 99}])
-        failure = {"instance": {"namespace": "n", "service": "s", "id": "a"}, "state": "INSTANCE_STATE_CRITICAL"}
+        instance = {"namespace": "n", "service": "s", "id": "a"}
+        cluster.root.Registry.Register(instances=[instance | {"address": "a", "ttl_s": 99}])
+        failure = {"instance": instance, "state": "INSTANCE_STATE_CRITICAL"}
         cluster.root.Registry.Heartbeat(heartbeats=[failure])
         login = {"Authorization": "Bearer " + (tmp_path / "cairn.token").read_text().strip()}
 
