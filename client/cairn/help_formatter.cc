@@ -42,7 +42,7 @@ std::string HelpFormatter::make_help(const CLI::App* app, std::string name, CLI:
 
 std::string HelpFormatter::CommandsByTask(const CLI::App& app) const {
   const std::vector<std::pair<std::string, std::vector<std::string>>> tasks = {
-      {"Everyday", {"service", "config", "apply", "export", "status", "doctor"}},
+      {"Everyday", {"service", "config", "apply", "export", "events", "status", "doctor"}},
       {"Key", {"put", "get", "ls", "del", "watch", "txn", "lease", "compact"}},
       {"Cluster", {"health", "member", "members", "move-leader", "upgrade", "top", "usage", "alarm", "plan"}},
       {"Security", {"cert", "auth", "user", "role", "issuer", "quota"}},

@@ -89,6 +89,8 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
                                             "prometheus-ca-file",
                                             "prometheus-tenant",
                                             "prometheus-url",
+                                            "receivers-file",
+                                            "runbook-url",
                                             "warning-unary-request-duration",
                                             "zookeeper-login-timeout",
                                             "zookeeper-max-ephemeral-nodes",
