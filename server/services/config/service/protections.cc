@@ -10,6 +10,7 @@
 #include "common/message_text.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/service/shown.h"
+#include "storage/tables/config/protection.h"
 
 namespace cairn::server {
 namespace {
