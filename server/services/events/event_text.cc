@@ -87,7 +87,7 @@ std::string FieldInSentence(const v1::Event& event, std::string_view field, Quot
 }
 
 std::string AuthorInSentence(const v1::Event& event, Quote quote) {
-  const std::string from = event.caller_address().empty() ? "" : " from " + quote(event.caller_address());
+  std::string from = event.caller_address().empty() ? "" : " from " + quote(event.caller_address());
   if (event.user().empty()) return from;
   if (event.type().starts_with("expiry.")) return ", which belonged to " + quote(event.user());
   // The log names the guard or the clock as the author of a rollout's own move.

@@ -144,8 +144,9 @@ class ReceiverReader {
 
   absl::Status TakeKey(const std::string& path) {
     absl::StatusOr<Secret> key = ReadSigningKey(path);
-    if (key.ok()) receiver_.key = *std::move(key);
-    return key.status();
+    if (!key.ok()) return key.status();
+    receiver_.key = *std::move(key);
+    return absl::OkStatus();
   }
 
   const std::filesystem::path folder_;
