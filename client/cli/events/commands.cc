@@ -39,7 +39,7 @@ absl::StatusOr<Response> CallEvents(Session& session, CallKind kind,
                                                                              const Request&, Response*),
                                     const Request& request) {
   Response response;
-  const absl::Status status =
+  absl::Status status =
       session.client().Run(kind, [&](grpc::ClientContext& context, const Endpoint& endpoint) {
         response.Clear();
         return (*v1::Events::NewStub(endpoint.channel()).*method)(&context, request, &response);

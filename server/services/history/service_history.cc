@@ -38,7 +38,7 @@ void AddTimers(const absl::StatusOr<std::string>& answer, v1::InspectInstanceRes
 
 }  // namespace
 
-ServiceHistory::ServiceHistory(Dependencies member) : member_(std::move(member)) {
+ServiceHistory::ServiceHistory(Dependencies member) : member_(member) {
   member_.journal.AddListener(std::bind_front(&ServiceHistory::OnRecorded, this));
   member_.expiries.SetWaitListener(std::bind_front(&ServiceHistory::OnWait, this));
   member_.registry.queries().SetHandler(QueryKind::kInstanceTimers,

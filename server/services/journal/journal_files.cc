@@ -41,10 +41,10 @@ void AppendFrame(const JournalRecord& record, std::string* frames) {
 bool VisitFrames(std::string_view bytes, absl::FunctionRef<void(const JournalRecord&)> visit) {
   JournalRecord record;
   while (bytes.size() >= kFrameHeadBytes) {
-    const size_t length = storage::LoadLittle32(bytes.data());
+    const char* head = bytes.data();
+    const size_t length = storage::LoadLittle32(head);
     const std::string_view body = bytes.substr(kFrameHeadBytes, length);
-    if (body.size() != length ||
-        XXH3_64bits(body.data(), length) != storage::LoadLittle64(bytes.data() + 4) ||
+    if (body.size() != length || XXH3_64bits(body.data(), length) != storage::LoadLittle64(head + 4) ||
         !record.ParseFromArray(body.data(), static_cast<int>(length)))
       return false;
     visit(record);
