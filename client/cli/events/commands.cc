@@ -190,12 +190,12 @@ void AddEventCommands(CLI::App& app, Action* action) {
   events
       ->add_option("--kind", arguments->kinds,
                    "Only instance, service, release, rollout, draft, emergency, expiry, audit, or a type "
-                   "like rollout.aborted; may be repeated")
+                   "like rollout.aborted")
       ->allow_extra_args(false)
       ->delimiter(',');
   events
       ->add_option("--prefix", arguments->prefixes,
-                   "Only names that begin so, like default/pricing or shop/prod/; may be repeated")
+                   "Only names that begin so, like default/pricing or shop/prod/")
       ->allow_extra_args(false);
   arguments->times.AddTo(*events);
   events->add_option("--limit", arguments->limit, "Only so many of the newest events")

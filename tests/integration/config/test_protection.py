@@ -113,7 +113,7 @@ CALLS = {
 OTHER_CALLS = """
     Protect Unprotect ListProtections ListWaitingDrafts GetConfig WatchConfig GetDraft PlanImport ExportConfig CheckItem
     ListConfigs DescribeConfig History GetRelease ListConfigItems DiffReleases GetRollout ReportConfig ListConfigClients
-    RecordFolder GetFolder
+    RecordFolder GetFolder RejectDraft
 """
 
 

@@ -36,6 +36,7 @@ def test_the_guide_on_alerts_shows_events_and_gives_prometheus_its_names(server,
         path = f"{pathlib.Path(cli).parent}:{os.environ['PATH']}"
         shell = Cairn("bash", "-euc", PATH=path, CAIRN_ENDPOINTS=cluster.endpoints[0])
         assert contains(printed := shell(step.text), step.expected), printed
+        cluster.root.Registry.Deregister(instances=[{"service": "pricing", "id": "p1"}])
         cluster.enable()
         commands = "\n".join(re.findall(r"^   \$ (.*)", page, re.MULTILINE)).replace("/etc/prometheus", str(tmp_path))
         shell.using(CAIRN_USER="root", CAIRN_PASSWORD=password_of("root"))(commands)
