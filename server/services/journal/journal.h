@@ -66,8 +66,8 @@ class Journal {
                   const v1::Event& event);
   void AddOwn(JournalRecord::Lane lane, const v1::Event& event);
   void AddCopy(JournalRecord record);
-  // Like marks(), but without the own events since the start. Other members may have earlier ones, which a
-  // crash or a deletion has taken.
+  // Like marks(), but leaves out the events that this member has recorded since its start. So it can copy
+  // its earlier events from others, after a crash or a deletion has taken them.
   JournalMarks MarksOfCopies() const;
 
   // From the start, and from BeginGap() on, the journal may lack events of the log. It holds applied events
