@@ -166,6 +166,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
                .history = history_,
                .config = config_,
                .journal = journal_,
+               .journal_exchange = recorder_.exchange(),
                .troubles = troubles_,
                .random = member.random,
                .log = member.log,

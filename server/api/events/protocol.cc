@@ -27,8 +27,8 @@ class EventsApi final : public Api {
   EventsApi(const ApiContext& context, rpc::Server& server)
       : context_(context),
         lists_(context.kernel, context.journal),
-        deliveries_({context.kernel, context.queries, context.journal, context.log, context.options.name,
-                     context.options.of_protocols.Text(kReceiversFile)}) {
+        deliveries_({context.kernel, context.queries, context.journal, context.journal_exchange, context.log,
+                     context.options.name, context.options.of_protocols.Text(kReceiversFile)}) {
     server.AddUnary<v1::ListEventsRequest>("/cairn.v1.Events/ListEvents", kListsEvents,
                                            [this](rpc::CallPtr call, const v1::ListEventsRequest& request) {
                                              lists_.List(std::move(call), request);

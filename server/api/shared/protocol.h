@@ -25,6 +25,7 @@ namespace cairn::server {
 
 class Config;
 class Journal;
+class JournalExchange;
 class MemberQueries;
 class Registry;
 class ServiceHistory;
@@ -57,6 +58,7 @@ struct ApiContext {
   ServiceHistory& history;
   Config& config;
   Journal& journal;
+  JournalExchange& journal_exchange;
   Troubles& troubles;
   Random& random;
   Logger& log;

@@ -39,6 +39,8 @@ class EventRecorder final : private SystemListener {
   EventRecorder(const EventRecorder&) = delete;
   EventRecorder& operator=(const EventRecorder&) = delete;
 
+  JournalExchange& exchange() { return exchange_; }
+
  private:
   struct Derived {
     JournalPosition position;

@@ -57,7 +57,7 @@ Journal::~Journal() {
 
 void Journal::Load() {
   v1::Event event;
-  const size_t damaged = files_->Load([&](const JournalRecord& record) {
+  const JournalFiles::Loaded loaded = files_->Load([&](const JournalRecord& record) {
     marks_.Raise(record);
     sequence_ = std::max(sequence_, record.sequence());
     if (!event.ParseFromString(record.event())) return;
@@ -65,11 +65,12 @@ void Journal::Load() {
   });
   before_tail_ = marks_;
   own_copied_ = marks_.Of(member_.member_id);
-  if (damaged == 0) return;
+  holes_ = loaded.holes;
+  if (loaded.damaged == 0) return;
   member_.log.Warn(
       "the journal lacks some events, because files are damaged or were cut by a crash. To copy all from the "
       "other members, stop this one and delete the folder",
-      {{"folder", WithRealPaths(folder())}, {"files", damaged}});
+      {{"folder", WithRealPaths(folder())}, {"files", loaded.damaged}});
 }
 
 // --- Adding ---
@@ -95,14 +96,22 @@ void Journal::AddOwn(JournalRecord::Lane lane, const v1::Event& event) {
   Append(NewRecord(lane, member_.member_id, position, now_ms, event), event);
 }
 
-void Journal::AddCopy(JournalRecord record) {
+void Journal::AddCopy(JournalRecord record, bool follows_hole) {
   if (!JournalRecord::Lane_IsValid(record.lane())) return;
   if (record.source() == member_.cluster_id) ReleaseHeld(PositionOf(record));
+  if (follows_hole && !marks_.Covers(record)) {
+    holes_.Raise(record);
+    ++sequence_;  // The next start finds the hole by this missing number.
+  }
   if (record.source() != member_.member_id) return AppendEncoded(std::move(record));
   const bool is_lost =
       !marks_.Covers(record) || (own_copied_ < PositionOf(record) && PositionOf(record) < first_own_);
   own_copied_ = std::max(own_copied_, PositionOf(record));
-  if (v1::Event event; is_lost && event.ParseFromString(record.event())) Append(std::move(record), event);
+  v1::Event event;
+  if (!is_lost || !event.ParseFromString(record.event())) return;
+  // It comes after newer ones, so a reader could pass it.
+  if (marks_.Covers(record)) holes_.Raise(record);
+  Append(std::move(record), event);
 }
 
 JournalMarks Journal::MarksOfCopies() const {
@@ -123,6 +132,7 @@ void Journal::Append(JournalRecord record, const v1::Event& event) {
   for (const Listener& listener : listeners_) listener(record, event);
   if (writing_bytes_ > kMostUnwrittenBytes) {
     ++dropped_;
+    holes_.Raise(record);
     problem_ = absl::UnavailableError("the disk is too slow");
     return;
   }
@@ -209,6 +219,7 @@ void Journal::Read(Reader reader, JournalQuery query, absl::AnyInvocable<void(Jo
   const bool is_recent = query.after.Covers(before_tail_);
   const bool has_all = query.after.Covers(marks_);
   JournalSelection selection(std::move(query));
+  selection.NoteHoles(holes_);
   const auto offer = [](const auto& records, JournalSelection* to) {
     for (const JournalRecordPtr& record : records) {
       if (to->Wants(*record)) to->Add(record);

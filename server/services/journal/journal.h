@@ -1,8 +1,8 @@
 // One member's record of events, on its disk and outside Raft's log.
 //
-//   applied changes ─▶ AddApplied() ─┐               ┌─▶ listeners: the history of services, troubles, the
-//   audit list the member's own ─▶ AddOwn() ────┼─▶ the tail ───┼─▶ Read(): searches and the webhook other
-//   members ─▶ AddCopy() ──────┘               └─▶ JournalFiles
+// applied changes ──▶ AddApplied() ─┐             ┌─▶ listeners: services' history, troubles, the audit list
+// the member's own ─▶ AddOwn() ─────┼─▶ the tail ─┼─▶ Read(): searches and the webhook
+// other members ────▶ AddCopy() ────┘             └─▶ JournalFiles
 //
 // All members derive the same events from the log, with the same ids. A member's own events, such as those of
 // its audit log, reach the others as copies (journal_exchange.h).
@@ -65,7 +65,8 @@ class Journal {
   void AddApplied(JournalRecord::Lane lane, JournalPosition position, int64_t time_ms,
                   const v1::Event& event);
   void AddOwn(JournalRecord::Lane lane, const v1::Event& event);
-  void AddCopy(JournalRecord record);
+  // `follows_hole`: the other member may have lost earlier records of the source.
+  void AddCopy(JournalRecord record, bool follows_hole);
   // Like marks(), but leaves out the events that this member has recorded since its start. So it can copy
   // its earlier events from others, after a crash or a deletion has taken them.
   JournalMarks MarksOfCopies() const;
@@ -112,6 +113,7 @@ class Journal {
   std::vector<Listener> listeners_;
 
   JournalMarks marks_;
+  JournalMarks holes_;  // Records up to here may be missing.
   JournalPosition own_copied_;
   JournalPosition first_own_ = {std::numeric_limits<int64_t>::max()};  // since the start
   uint64_t sequence_ = 0;                                              // of the newest record

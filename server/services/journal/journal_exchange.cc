@@ -24,8 +24,33 @@ internal::JournalPart PartOfPage(const JournalPage& page) {
   for (auto record = page.records.begin(); record != page.records.end() && bytes < kJournalPartBytes;
        ++record)
     bytes += (*part.add_records() = **record).event().size();
-  part.set_more(page.more || std::cmp_less(part.records_size(), page.records.size()));
+  const bool is_cut = std::cmp_less(part.records_size(), page.records.size());
+  part.set_more(page.more || is_cut);
+  part.set_has_hole(page.has_hole);
+  if (!is_cut) *part.mutable_next() = page.next.ToCursor();
   return part;
+}
+
+// The other member has not applied the query's `matches` and `limit`.
+JournalPage PageOfPart(const JournalQuery& query, internal::JournalPart part) {
+  JournalPage page{.records = {}, .more = true, .next = query.after};
+  for (JournalRecord& record : *part.mutable_records()) {
+    if (page.records.size() == query.limit) return page;
+    page.next.Raise(record);
+    if (query.matches == nullptr || query.matches(record))
+      page.records.push_back(std::make_shared<const JournalRecord>(std::move(record)));
+  }
+  page.more = part.more();
+  page.next.Raise(JournalMarks(part.next()));
+  return page;
+}
+
+std::string QuestionOfQuery(const JournalQuery& query) {
+  internal::JournalQuestion question;
+  *question.mutable_after() = query.after.ToCursor();
+  question.set_lanes(query.lanes);
+  question.set_since_ms(query.since_ms);
+  return question.SerializeAsString();
 }
 
 }  // namespace
@@ -78,14 +103,52 @@ std::vector<raft::NodeId> JournalExchange::OtherMembers() const {
 
 void JournalExchange::AskNextInRound() {
   if (!round_.has_value()) return;
-  if (round_->members.empty()) {
+  const Holes holes = round_->members.empty() ? Holes::kAccept : Holes::kRefuse;
+  std::vector<raft::NodeId>& left = holes == Holes::kAccept ? round_->with_holes : round_->members;
+  if (left.empty()) {
     const bool is_filled = round_->gaps == journal_.gaps();
     round_.reset();
     return is_filled ? journal_.EndGap() : TickSoon();
   }
-  const raft::NodeId member = round_->members.back();
-  round_->members.pop_back();
-  Fetch(member, Question(), [this] { AskNextInRound(); });
+  const raft::NodeId member = left.back();
+  left.pop_back();
+  Fetch(member, holes, [this] { AskNextInRound(); });
+}
+
+// --- Holes ---
+
+void JournalExchange::ReadWithoutHole(const JournalQuery& query, OnPage done) {
+  journal_.Read(Journal::Reader::kMember, query,
+                lifetime_.Guard([this, query, done = std::move(done)](JournalPage page) mutable {
+                  if (!page.has_hole) return done(std::move(page));
+                  AskNextForPage(std::make_shared<Reading>(
+                      Reading{query, std::move(page), OtherMembers(), {kernel_.self()}, std::move(done)}));
+                }));
+}
+
+void JournalExchange::AskNextForPage(const std::shared_ptr<Reading>& reading) {
+  if (reading->members.empty()) {
+    // A leader reaches most voters, so it never waits for a member that is down.
+    int lead = 0;
+    for (const MemberInfo& member : kernel_.Members()) {
+      if (member.votes) lead += reading->with_holes.contains(member.id) ? 1 : -1;
+    }
+    return reading->done(lead > 0 ? std::optional(std::move(reading->own)) : std::nullopt);
+  }
+  const raft::NodeId member = reading->members.back();
+  reading->members.pop_back();
+  AskForPart(member, QuestionOfQuery(reading->query),
+             [this, reading, member](std::optional<internal::JournalPart> part) {
+               if (!part.has_value()) return AskNextForPage(reading);
+               if (part->has_hole()) {
+                 reading->with_holes.insert(member);
+                 return AskNextForPage(reading);
+               }
+               JournalPage page = PageOfPart(reading->query, *std::move(part));
+               // A member that has nothing new may be behind.
+               if (reading->query.after.Covers(page.next)) return AskNextForPage(reading);
+               reading->done(std::move(page));
+             });
 }
 
 // --- The members' own events ---
@@ -118,7 +181,7 @@ void JournalExchange::OnAnnounced(std::string_view question) {
 }
 
 void JournalExchange::FetchAnnounced(raft::NodeId member) {
-  Fetch(member, Question(), [this, member] {
+  Fetch(member, Holes::kAccept, [this, member] {
     if (std::exchange(fetching_[member], false)) return FetchAnnounced(member);
     fetching_.erase(member);
   });
@@ -130,36 +193,60 @@ std::string JournalExchange::Question() const {
   JournalMarks after = journal_.has_gap() ? journal_.MarksOfCopies() : journal_.marks();
   // Without a gap, this member derives the events of the log itself.
   if (!journal_.has_gap()) after.Set(journal_.cluster_id(), {std::numeric_limits<int64_t>::max()});
-  return after.ToCursor().SerializeAsString();
+  return QuestionOfQuery({.after = std::move(after)});
 }
 
-void JournalExchange::Fetch(raft::NodeId member, const std::string& question, std::function<void()> done) {
+void JournalExchange::Fetch(raft::NodeId member, Holes holes, std::function<void()> done) {
+  const std::string question = Question();
+  AskForPart(
+      member, question,
+      [this, member, holes, question, done = std::move(done)](std::optional<internal::JournalPart> part) {
+        if (!part.has_value()) return done();
+        if (part->has_hole() && holes == Holes::kRefuse) {
+          if (round_.has_value()) round_->with_holes.push_back(member);
+          return done();
+        }
+        for (JournalRecord& record : *part->mutable_records())
+          journal_.AddCopy(std::move(record), part->has_hole());
+        if (!part->more() || Question() == question) return done();
+        AfterPause([this, member, holes, done] { Fetch(member, holes, done); });
+      });
+}
+
+void JournalExchange::AskForPart(raft::NodeId member, const std::string& question,
+                                 std::function<void(std::optional<internal::JournalPart>)> done) {
   auto take = [this, member, question, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
     internal::JournalPart part;
-    if (!answer.ok() || !part.ParseFromString(*answer)) return done();
-    for (JournalRecord& record : *part.mutable_records()) journal_.AddCopy(std::move(record));
-    const std::string next = part.is_loading() ? question : Question();
-    if (!part.is_loading() && (!part.more() || next == question)) return done();
-    const uint64_t pause = ++last_pause_;
-    pauses_[pause] = kernel_.loop().After(kAsksForPartAfter, [this, member, next, done, pause] {
-      kernel_.loop().Post(lifetime_.Guard([this, pause] { pauses_.erase(pause); }));
-      Fetch(member, next, done);
-    });
+    if (!answer.ok() || !part.ParseFromString(*answer)) return done(std::nullopt);
+    if (!part.is_loading()) return done(std::move(part));
+    AfterPause([this, member, question, done] { AskForPart(member, question, done); });
   };
   queries_.Ask(member, QueryKind::kFetchEvents, question, kJournalPartTimeLimit,
                lifetime_.Guard(std::move(take)));
 }
 
+void JournalExchange::AfterPause(std::function<void()> next) {
+  const uint64_t pause = ++last_pause_;
+  pauses_[pause] = kernel_.loop().After(kAsksForPartAfter, [this, pause, next = std::move(next)] {
+    kernel_.loop().Post(lifetime_.Guard([this, pause] { pauses_.erase(pause); }));
+    next();
+  });
+}
+
 std::string JournalExchange::Answer(std::string_view question) {
-  internal::JournalCursor after;
-  if (!after.ParseFromArray(question.data(), static_cast<int>(question.size()))) return "";
+  internal::JournalQuestion parsed;
+  if (!parsed.ParseFromArray(question.data(), static_cast<int>(question.size()))) return "";
   const bool is_new = !parts_.contains(question);
   if (is_new) {
     // Their askers have gone.
     if (parts_.size() >= kMostWaitingParts)
       std::erase_if(parts_, [](const auto& entry) { return entry.second.has_value(); });
     parts_[std::string(question)];
-    JournalQuery query{.is_forward = true, .limit = kJournalPartRecords, .after = JournalMarks(after)};
+    JournalQuery query{.is_forward = true,
+                       .limit = kJournalPartRecords,
+                       .lanes = parsed.lanes(),
+                       .after = JournalMarks(parsed.after()),
+                       .since_ms = parsed.since_ms()};
     journal_.Read(Journal::Reader::kMember, std::move(query),
                   lifetime_.Guard([this, asked = std::string(question)](const JournalPage& page) {
                     parts_[asked] = PartOfPage(page);

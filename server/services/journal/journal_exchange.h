@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,13 +38,26 @@ class JournalExchange {
 
   // Call it after Journal::BeginGap().
   void TickSoon();
+  // Runs a forward query, at another member if this one's journal has a hole there. Only if most voters have
+  // a hole, the page has one. `done` gets nothing if no member can serve the page now.
+  using OnPage = absl::AnyInvocable<void(std::optional<JournalPage>)>;
+  void ReadWithoutHole(const JournalQuery& query, OnPage done);
 
  private:
   // The filling of a gap asks one member after the other.
   struct Round {
     uint64_t gaps = 0;  // Journal::gaps() at its start
     std::vector<raft::NodeId> members = {};
+    std::vector<raft::NodeId> with_holes = {};  // They are asked again at the end.
   };
+  struct Reading {
+    JournalQuery query;
+    JournalPage own;
+    std::vector<raft::NodeId> members;  // not asked yet
+    std::set<raft::NodeId> with_holes;
+    OnPage done;
+  };
+  enum class Holes : uint8_t { kRefuse, kAccept };
 
   void Tick();
   std::vector<raft::NodeId> OtherMembers() const;
@@ -52,7 +66,12 @@ class JournalExchange {
   void FetchAnnounced(raft::NodeId member);
   void AskNextInRound();
   // Copies events from the member, in its order, until it has no more or fails.
-  void Fetch(raft::NodeId member, const std::string& question, std::function<void()> done);
+  void Fetch(raft::NodeId member, Holes holes, std::function<void()> done);
+  void AskNextForPage(const std::shared_ptr<Reading>& reading);
+  // `done` gets nothing if the member does not answer.
+  void AskForPart(raft::NodeId member, const std::string& question,
+                  std::function<void(std::optional<internal::JournalPart>)> done);
+  void AfterPause(std::function<void()> next);
   std::string Question() const;
   std::string Answer(std::string_view question);
 

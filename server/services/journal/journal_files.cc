@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <limits>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -80,8 +81,16 @@ std::string JournalFiles::PathOf(const Segment& segment) const {
   return absl::StrCat(folder_, "/", PrefixOfLane(segment.lane), segment.number);
 }
 
-size_t JournalFiles::Load(absl::FunctionRef<void(const JournalRecord&)> visit) {
-  size_t damaged = 0;
+std::vector<JournalFiles::Segment> JournalFiles::AllSegments() const {
+  std::vector<Segment> segments;
+  const std::lock_guard lock(mutex_);
+  for (const std::deque<Segment>& lane : lanes_) segments.insert(segments.end(), lane.begin(), lane.end());
+  return segments;
+}
+
+JournalFiles::Loaded JournalFiles::Load(absl::FunctionRef<void(const JournalRecord&)> visit) {
+  Loaded loaded;
+  std::vector<uint64_t> sequences;
   for (const JournalRecord::Lane lane :
        {JournalRecord::CHANGES, JournalRecord::INSTANCES, JournalRecord::EXPIRIES, JournalRecord::AUDIT,
         JournalRecord::REFUSALS}) {
@@ -91,15 +100,55 @@ size_t JournalFiles::Load(absl::FunctionRef<void(const JournalRecord&)> visit) {
       segment.bytes = file.bytes.size();
       const auto take = [&](const JournalRecord& record) {
         segment.summary.Add(record);
+        sequences.push_back(record.sequence());
         visit(record);
       };
       segment.is_closed = file.error != 0 || !VisitFrames(file.bytes, take);
-      damaged += segment.is_closed ? 1 : 0;
+      loaded.damaged += segment.is_closed ? 1 : 0;
       const std::lock_guard lock(mutex_);
       lanes_[lane].push_back(std::move(segment));
     }
   }
-  return damaged;
+  if (const uint64_t lost = NewestLost(std::move(sequences)); lost != 0) loaded.holes = MarksAfter(lost);
+  return loaded;
+}
+
+uint64_t JournalFiles::NewestLost(std::vector<uint64_t> sequences) const {
+  std::ranges::sort(sequences);
+  uint64_t lost = 0;
+  uint64_t kept_from = 1;  // No lane has dropped a record from here on to make space.
+  const std::lock_guard lock(mutex_);
+  for (const std::deque<Segment>& lane : lanes_) {
+    if (!lane.empty() && lane.front().number > 1)
+      kept_from = std::max(kept_from, lane.front().summary.first_sequence);
+    // A damaged segment may have had any record before the next segment.
+    uint64_t next = sequences.empty() ? 1 : sequences.back() + 1;
+    for (auto segment = lane.rbegin(); segment != lane.rend(); ++segment) {
+      if (segment->is_closed) lost = std::max(lost, next - 1);
+      if (segment->summary.records > 0) next = segment->summary.first_sequence;
+    }
+  }
+  for (const uint64_t sequence : sequences) {
+    if (sequence > kept_from) lost = std::max(lost, sequence - 1);
+    kept_from = std::max(kept_from, sequence + 1);
+  }
+  return lost;
+}
+
+JournalMarks JournalFiles::MarksAfter(uint64_t sequence) const {
+  JournalMarks marks;
+  std::map<uint64_t, JournalPosition> firsts;
+  for (const Segment& segment : AllSegments()) {
+    marks.Raise(segment.summary.marks);
+    if (segment.summary.last_sequence <= sequence) continue;
+    VisitFrames(ReadWholeFile(PathOf(segment)).bytes, [&](const JournalRecord& record) {
+      if (record.sequence() <= sequence) return;
+      JournalPosition& first = firsts.try_emplace(record.source(), PositionOf(record)).first->second;
+      first = std::min(first, PositionOf(record));
+    });
+  }
+  for (const auto& [source, first] : firsts) marks.Set(source, first);
+  return marks;
 }
 
 JournalFiles::Segment JournalFiles::NextSegment(JournalRecord::Lane lane) {
@@ -185,21 +234,21 @@ void JournalFiles::Sync() {
 }
 
 void JournalFiles::Select(uint64_t end, JournalSelection* selection) const {
-  std::vector<Segment> segments;
-  {
-    const std::lock_guard lock(mutex_);
-    for (const std::deque<Segment>& lane : lanes_) segments.insert(segments.end(), lane.begin(), lane.end());
-  }
+  std::vector<Segment> segments = AllSegments();
   // In this order, the page fills early, and most segments stay unread.
   std::ranges::sort(segments, {}, [is_forward = selection->query().is_forward](const Segment& each) {
     return is_forward ? static_cast<int64_t>(each.summary.first_sequence) : -each.summary.newest_ms;
   });
   for (const Segment& segment : segments) {
     if (segment.summary.first_sequence >= end || !selection->MayWant(segment.lane, segment.summary)) continue;
+    size_t found = 0;
     VisitFrames(ReadWholeFile(PathOf(segment)).bytes, [&](const JournalRecord& record) {
+      found += record.sequence() <= segment.summary.last_sequence ? 1 : 0;
       if (record.sequence() < end && selection->Wants(record))
         selection->Add(std::make_shared<const JournalRecord>(record));
     });
+    // A write has failed, or the file was damaged or deleted since the start.
+    if (found < segment.summary.records) selection->NoteHoles(segment.summary.marks);
   }
 }
 

@@ -2,7 +2,7 @@
 // the layout.
 //
 // A damaged record hides the rest of its segment, and a failed write drops its records. Neither is an error
-// for the member.
+// for the member, but each leaves a hole, which the pages then show.
 //
 // Thread safety: Load() comes first. Then one thread calls Append(), and any thread calls the rest.
 // Survives a crash: what was appended before the last Sync().
@@ -16,6 +16,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/function_ref.h"
@@ -38,8 +39,12 @@ class JournalFiles {
   JournalFiles(HeldDirectory data_dir, Limits limits);
 
   const std::string& folder() const { return folder_; }
-  // Visits all records, the lane CHANGES first. Returns the number of damaged segments.
-  size_t Load(absl::FunctionRef<void(const JournalRecord&)> visit);
+  struct Loaded {
+    size_t damaged = 0;  // segments
+    JournalMarks holes;  // They cover each lost record that a later one of its source has followed.
+  };
+  // Visits all records, the lane CHANGES first.
+  Loaded Load(absl::FunctionRef<void(const JournalRecord&)> visit);
   // Returns the number of records that were not written, and sets `*problem` for them.
   size_t Append(std::span<const JournalRecordPtr> records, absl::Status* problem);
   void Sync();
@@ -64,6 +69,11 @@ class JournalFiles {
   };
 
   std::string PathOf(const Segment& segment) const;
+  std::vector<Segment> AllSegments() const;
+  // Returns the sequence number of the newest lost record, or 0. `sequences` are those of all stored records.
+  uint64_t NewestLost(std::vector<uint64_t> sequences) const;
+  // For each source, the first position that follows this sequence number, or else its last.
+  JournalMarks MarksAfter(uint64_t sequence) const;
   // Returns the segment that takes the lane's next records. It drops old ones to make room for a new one.
   Segment NextSegment(JournalRecord::Lane lane);
   absl::Status Write(Segment segment, const std::string& frames);

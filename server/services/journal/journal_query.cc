@@ -42,7 +42,8 @@ void JournalMarks::Raise(const JournalMarks& other) {
 
 void JournalSummary::Add(const JournalRecord& record) {
   marks.Raise(record);
-  if (first_sequence == 0) first_sequence = record.sequence();
+  if (records++ == 0) first_sequence = record.sequence();
+  last_sequence = record.sequence();
   oldest_ms = std::min(oldest_ms, record.time_ms());
   newest_ms = std::max(newest_ms, record.time_ms());
 }
@@ -80,7 +81,7 @@ void JournalSelection::Add(JournalRecordPtr record) {
 }
 
 JournalPage JournalSelection::Finish(const JournalMarks& present) && {
-  JournalPage page{.records = {}, .more = is_full(), .next = query_.after};
+  JournalPage page{.records = {}, .more = is_full(), .next = query_.after, .has_hole = has_hole_};
   std::ranges::sort(
       best_, [this](const JournalRecordPtr& a, const JournalRecordPtr& b) { return Precedes(*a, *b); });
   if (page.more) best_.pop_back();

@@ -74,7 +74,8 @@ struct JournalQuery {
 struct JournalPage {
   std::vector<JournalRecordPtr> records;
   bool more = false;
-  JournalMarks next;  // With it as `after`, a forward query goes on behind this page.
+  JournalMarks next;      // With it as `after`, a forward query goes on behind this page.
+  bool has_hole = false;  // The member may have lost records that belong to this page or to a later one.
 };
 
 // What a query needs to know to pass over a file.
@@ -82,7 +83,9 @@ struct JournalSummary {
   void Add(const JournalRecord& record);
 
   JournalMarks marks;
+  size_t records = 0;
   uint64_t first_sequence = 0;
+  uint64_t last_sequence = 0;
   int64_t oldest_ms = std::numeric_limits<int64_t>::max();
   int64_t newest_ms = 0;
 };
@@ -98,6 +101,8 @@ class JournalSelection {
   bool Wants(const JournalRecord& record) const;
   // The record must be wanted.
   void Add(JournalRecordPtr record);
+  // The member may have lost records up to these marks.
+  void NoteHoles(const JournalMarks& end) { has_hole_ |= !query_.after.Covers(end); }
   // `present` covers all records that were offered, and no later one.
   JournalPage Finish(const JournalMarks& present) &&;
 
@@ -106,6 +111,7 @@ class JournalSelection {
   bool is_full() const { return best_.size() > query_.limit; }
 
   JournalQuery query_;
+  bool has_hole_ = false;
   std::vector<JournalRecordPtr>
       best_;  // A heap with the worst on top. One record beyond the limit shows `more`.
 };

@@ -38,7 +38,7 @@ std::string LoadProgress(const std::string& path, Logger& log) {
       XXH3_64bits(bytes.data(), size) == storage::LoadLittle64(bytes.data() + size))
     return bytes.substr(0, size);
   if (!bytes.empty())
-    log.Warn("the receivers' progress is damaged. Unless another member knows it, they get only new events",
+    log.Warn("a copy of the receivers' progress is damaged, and is written again",
              {{"file", WithRealPaths(path)}});
   return "";
 }
@@ -54,10 +54,11 @@ bool StoreProgress(const std::string& folder, const std::string& path, const std
 }  // namespace
 
 Deliveries::Deliveries(Dependencies member)
-    : member_(std::move(member)), progress_file_(member_.journal.folder() + "/receivers") {
+    : member_(std::move(member)),
+      progress_files_{member_.journal.folder() + "/receivers.1", member_.journal.folder() + "/receivers.2"} {
   if (member_.receivers_file.empty()) return;
   TakeReceivers(ReadReceivers(member_.receivers_file));
-  TakeProgress(saved_ = LoadProgress(progress_file_, member_.log));
+  for (const std::string& path : progress_files_) TakeProgress(LoadProgress(path, member_.log));
   member_.queries.SetHandler(QueryKind::kReceiverProgress, [this](std::string_view question) {
     TakeProgress(question);
     return Progress().SerializeAsString();
@@ -197,12 +198,15 @@ void Deliveries::Save() {
   const std::string bytes = progress.SerializeAsString();
   if (bytes == saved_ || std::exchange(is_saving_, true)) return;
   const auto is_stored = std::make_shared<bool>(false);
-  member_.kernel.loop().Offload([is_stored, bytes, folder = member_.journal.folder(),
-                                 path = progress_file_] { *is_stored = StoreProgress(folder, path, bytes); },
-                                lifetime_.Guard([this, is_stored, bytes] {
-                                  is_saving_ = false;
-                                  if (*is_stored) saved_ = bytes;
-                                }));
+  member_.kernel.loop().Offload(
+      [is_stored, bytes, folder = member_.journal.folder(), paths = progress_files_] {
+        *is_stored = std::ranges::all_of(
+            paths, [&](const std::string& path) { return StoreProgress(folder, path, bytes); });
+      },
+      lifetime_.Guard([this, is_stored, bytes] {
+        is_saving_ = false;
+        if (*is_stored) saved_ = bytes;
+      }));
 }
 
 // --- Delivering ---
@@ -211,6 +215,7 @@ void Deliveries::Save() {
 // receiver.
 void Deliveries::Look(Feed& feed) {
   if (feed.is_busy || informed_in_ != member_.kernel.term() || member_.kernel.loop().Now() < feed.due) return;
+  if (member_.journal.has_gap()) return;  // Older events may still come.
   feed.is_busy = true;
   JournalQuery query{.is_forward = true,
                      .limit = Leads() ? kEventsInBatch : 1,
@@ -221,11 +226,12 @@ void Deliveries::Look(Feed& feed) {
   query.matches = [receiver = feed.receiver](const JournalRecord& record) {
     return receiver->filter.Matches(EventOfRecord(record));
   };
-  member_.journal.Read(Journal::Reader::kMember, std::move(query),
-                       feed.lifetime.Guard([this, &feed, led = Leads()](JournalPage page) {
-                         if (led == Leads()) return OnPage(feed, std::move(page));
-                         feed.is_busy = false;
-                       }));
+  auto take = feed.lifetime.Guard([this, &feed, led = Leads()](std::optional<JournalPage> page) {
+    if (page.has_value() && led == Leads()) return OnPage(feed, *std::move(page));
+    feed.is_busy = false;
+  });
+  if (Leads()) return member_.exchange.ReadWithoutHole(query, std::move(take));
+  member_.journal.Read(Journal::Reader::kMember, std::move(query), std::move(take));
 }
 
 void Deliveries::OnPage(Feed& feed, JournalPage page) {
@@ -233,6 +239,7 @@ void Deliveries::OnPage(Feed& feed, JournalPage page) {
       page.records.empty() ? std::nullopt : std::optional(page.records.front()->time_ms());
   if (page.records.empty()) (Leads() ? feed.delivered : feed.passed).Raise(page.next);
   feed.is_busy = Leads() && !page.records.empty();
+  if (page.records.empty() && page.more) return Look(feed);
   if (!feed.is_busy) return;
   Poster::Batch batch{feed.receiver, page.records};
   feed.is_cancelled = batch.is_cancelled;

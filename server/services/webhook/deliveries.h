@@ -10,6 +10,7 @@
 #ifndef CAIRN_SERVER_SERVICES_WEBHOOK_DELIVERIES_H_
 #define CAIRN_SERVER_SERVICES_WEBHOOK_DELIVERIES_H_
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -24,6 +25,7 @@
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/member_queries.h"
 #include "server/services/journal/journal.h"
+#include "server/services/journal/journal_exchange.h"
 #include "server/services/webhook/poster.h"
 
 namespace cairn::server {
@@ -34,6 +36,7 @@ class Deliveries {
     Kernel& kernel;
     MemberQueries& queries;
     Journal& journal;
+    JournalExchange& exchange;
     Logger& log;
     std::string member_name;
     std::string receivers_file;  // It is read again every few seconds.
@@ -86,7 +89,8 @@ class Deliveries {
   void OnPosted(Feed& feed, const JournalPage& page, const Poster::Outcome& outcome);
 
   const Dependencies member_;
-  const std::string progress_file_;
+  // Two copies, so that one damaged file makes no receiver miss events, also if no other member knows.
+  const std::array<std::string, 2> progress_files_;
   std::map<std::string, Feed> feeds_;
   absl::Status file_problem_;
   std::optional<raft::Term>

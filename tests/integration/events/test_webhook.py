@@ -3,7 +3,9 @@
 import base64
 import hmac
 import json
+import pathlib
 import re
+import shutil
 import ssl
 import subprocess
 
@@ -125,6 +127,81 @@ def test_a_member_that_was_away_posts_the_events_of_others_in_their_order(server
         with chat:
             wait_until(lambda: len(roles()) == 4, PATIENCE, "the events")
         assert roles() == list("0123")
+
+
+def flip_a_bit(file):
+    content = bytearray(file.read_bytes())
+    content[len(content) // 2] ^= 1
+    file.write_bytes(content)
+
+
+def publish_twenty(cluster):
+    """An event of another lane follows. So a member that loses releases has still seen a later change of the log."""
+    for number in range(20):
+        publish(cluster.caller(0), "shop/prod/cart", str(number))
+    cluster.caller(0).Registry.Register(instances=[{"service": "web", "id": "a", "address": "10.0.0.1"}])
+    for member in range(len(cluster.members)):
+        at = cluster.caller(member).Events
+        wait_until(lambda at=at: at.ListEvents(kinds=["instance"]).events, PATIENCE, "the last event")
+
+
+def restart_after(cluster, member, harm):
+    cluster.members[member].terminate()
+    harm(cluster.directory / f"m{member}/events/changes.1")
+    cluster.members[member].start()
+    cluster.wait_until_ready()
+
+
+@pytest.mark.parametrize("harm", [flip_a_bit, pathlib.Path.unlink])
+def test_a_leader_whose_journal_has_a_hole_posts_from_that_of_another_member(server, tmp_path, harm):
+    chat = Receiver()
+    with AuthCluster(server, members=3, flags=["--election-timeout=2000", write_receivers(tmp_path, chat)]) as cluster:
+        cluster.lead_from(0)
+        publish_twenty(cluster)
+        restart_after(cluster, 2, harm)
+        cluster.lead_from(2)
+        assert len(cluster.caller(2).Events.ListEvents(kinds=["release"]).events) < 20
+        publish(cluster.caller(2), "shop/prod/cart", "last")
+        with chat:
+            wait_until(lambda: 21 in releases(chat), PATIENCE, "the last release", 0.2)
+        assert releases(chat) == list(range(1, 22))
+
+
+def test_a_member_copies_no_hole_while_another_journal_is_whole(server, tmp_path):
+    with AuthCluster(server, members=3, flags=["--election-timeout=2000"]) as cluster:
+        cluster.lead_from(0)
+        publish_twenty(cluster)
+        restart_after(cluster, 2, flip_a_bit)
+        restart_after(cluster, 1, lambda file: shutil.rmtree(file.parent))
+        at = cluster.caller(1).Events
+        wait_until(lambda: at.ListEvents(kinds=["instance"]).events, PATIENCE, "the copies")
+        assert len(at.ListEvents(kinds=["release"]).events) == 20
+
+
+def test_holes_at_all_members_that_run_stop_no_receiver(server, tmp_path):
+    chat = Receiver()
+    with AuthCluster(server, members=3, flags=["--election-timeout=2000", write_receivers(tmp_path, chat)]) as cluster:
+        cluster.lead_from(0)
+        publish_twenty(cluster)
+        for member in (1, 2):
+            restart_after(cluster, member, flip_a_bit)
+        cluster.members[0].kill()
+        newest = publish(cluster.caller(1), "shop/prod/cart", "last").release.number
+        with chat:
+            wait_until(lambda: newest in releases(chat), PATIENCE, "the last release", 0.2)
+        assert releases(chat)[:3] == [1, 2, 3]
+
+
+@pytest.mark.parametrize("copy", [1, 2])
+def test_a_single_member_keeps_its_backlog_when_a_file_of_progress_is_damaged(server, tmp_path, copy):
+    chat = Receiver()
+    with AuthCluster(server, flags=[write_receivers(tmp_path, chat)]) as cluster:
+        publish_twenty(cluster)
+        wait_until((cluster.directory / "m0/events/receivers.2").exists, PATIENCE, "the progress")
+        restart_after(cluster, 0, lambda file: flip_a_bit(file.with_name(f"receivers.{copy}")))
+        with chat:
+            wait_until(lambda: 20 in releases(chat), PATIENCE, "the last release", 0.2)
+        assert releases(chat) == list(range(1, 21))
 
 
 def test_a_repaired_receiver_does_not_wait_out_its_pause_and_its_body_does_not_count(server, cli, tmp_path):

@@ -24,7 +24,10 @@ class JournalFilesTest : public testing::Test {
         HeldDirectory(path_),
         JournalFiles::Limits{1000, {segments, segments, segments, segments, segments}, least_free_bytes});
     loaded_.clear();
-    damaged_ = files->Load([this](const JournalRecord& record) { loaded_.push_back(record.sequence()); });
+    const JournalFiles::Loaded loaded =
+        files->Load([this](const JournalRecord& record) { loaded_.push_back(record.sequence()); });
+    damaged_ = loaded.damaged;
+    holes_ = loaded.holes;
     return files;
   }
 
@@ -51,6 +54,7 @@ class JournalFilesTest : public testing::Test {
   std::string path_ = testing::TempDir() + "journal-XXXXXX";
   uint64_t sequence_ = 0;
   JournalMarks marks_;
+  JournalMarks holes_;
   std::vector<uint64_t> loaded_;
   size_t damaged_ = 0;
   size_t lost_ = 0;
@@ -68,6 +72,8 @@ TEST_F(JournalFilesTest, AFullLaneDropsOnlyItsOwnOldestRecords) {
   Open();
   EXPECT_EQ(loaded_.front(), 1U);
   EXPECT_EQ(loaded_.back(), 501U);
+  EXPECT_EQ(holes_.Of(1).revision, 0);
+  EXPECT_FALSE(Read(*files, {.is_forward = true}).has_hole);
 }
 
 TEST_F(JournalFilesTest, ItStopsGrowingOnADiskThatIsShortOfSpace) {
@@ -90,6 +96,8 @@ TEST_F(JournalFilesTest, DamageAtAnyByteHidesOnlyTheRestOfOneSegment) {
     EXPECT_EQ(damaged_, 1U) << at;
     EXPECT_GE(loaded_.size(), 10U) << at;
     EXPECT_EQ(loaded_.back(), 20U) << at;
+    EXPECT_EQ(holes_.Of(1).revision, 11) << at;
+    EXPECT_TRUE(Read(*files, {.is_forward = true}).has_hole) << at;
   }
 }
 
@@ -110,8 +118,22 @@ TEST_F(JournalFilesTest, AFailedWriteLosesItsRecordsAndLaterOnesWork) {
   EXPECT_FALSE(problem_.ok());
   std::filesystem::remove(path_ + "/events");
   Add(*files, JournalRecord::CHANGES);
+  EXPECT_TRUE(Read(*files, {.is_forward = true}).has_hole);
   Open();
   EXPECT_EQ(loaded_, std::vector<uint64_t>{2});
+  EXPECT_EQ(holes_.Of(1).revision, 2);
+}
+
+TEST_F(JournalFilesTest, ACrashBetweenTheWritesOfTwoLanesLeavesAHoleThatEnds) {
+  const auto files = Open();
+  Add(*files, JournalRecord::AUDIT, /*source=*/2);
+  Add(*files, JournalRecord::CHANGES);
+  for (int i = 0; i < 30; ++i) Add(*files, JournalRecord::INSTANCES);
+  std::filesystem::resize_file(path_ + "/events/changes.1", 0);
+  Open();
+  EXPECT_EQ(damaged_, 0U);
+  EXPECT_EQ(holes_.Of(1).revision, 3);
+  EXPECT_EQ(holes_.Of(2).revision, 1);
 }
 
 TEST_F(JournalFilesTest, PagesOfAnySizeHaveEachMatchOnceAndInOrder) {
