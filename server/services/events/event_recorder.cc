@@ -83,6 +83,7 @@ void EventRecorder::OnInstanceChanged(const CatalogService& service, const Insta
   event.set_is_failure(IsFailure(change, by));
   event.set_is_surely_unplanned(event.is_failure() &&
                                 change.before->whole().metadata().contains(meaning::kEurekaDirtyKey));
+  event.set_is_taken_out(change.after != nullptr && IsOutOnPurpose(change.after->shown));
   v1::ServiceEvent& of_service = *event.mutable_service() = *std::move(found);
   of_service.set_namespace_(service.name.name_space);
   of_service.set_service(service.name.service);

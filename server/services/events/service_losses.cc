@@ -25,10 +25,22 @@ constexpr int64_t kWantedForMs = 30'000;
 // A service that runs on with fewer instances may have been scaled down by killing them.
 constexpr int64_t kSmallerServiceIsNormalAfterMs = 15 * kMinuteInMs;
 constexpr int64_t kUnwantedServiceEndsAfterMs = kMinuteInMs * 60 * 24;
+// A program that fails at its start may register, and deregister as it ends.
+constexpr int64_t kSuccessorCountsAfterMs = 10'000;
+constexpr int64_t kRestartTakesMs = 5 * kMinuteInMs;
+constexpr size_t kMostVacancies = 100;
+// A job that has ended stays listed until the registry removes it.
+constexpr int64_t kJobLeavesWithinMs = 5 * kMinuteInMs;
 // These take 2 MiB. Beyond half of them, the losses that nobody misses go first.
 constexpr size_t kMostLosses = 16'000;
 // Some losses of each further service still fit.
 constexpr size_t kLossesOfFullTable = kMostLosses + 4'000;
+
+bool ExpiresSoon(const v1::Instance& instance) {
+  const int64_t after_s =
+      instance.remove_after_s() != 0 ? instance.remove_after_s() : int64_t{3} * instance.ttl_s();
+  return instance.expired() && after_s > 0 && 1000 * after_s < kJobLeavesWithinMs;
+}
 
 std::string LookupKey(std::string_view name_space, std::string_view service) {
   std::string key = std::string(name_space).append(1, '\0').append(service);
@@ -53,28 +65,67 @@ void ServiceLosses::OnInstanceEvent(const v1::Event& event, int64_t time_ms) {
   entries_ -= service.losses.size() + service.starts.size();
   Learn(service, event, time_ms);
   entries_ += service.losses.size() + service.starts.size();
-  if (service.losses.empty() && service.starts.empty()) services_.erase(entry);
+  if (service.empty()) services_.erase(entry);
+}
+
+// It also runs before each event, so that the journal's replay after a start ends the same losses.
+void ServiceLosses::ForgetOld(Service& service, uint32_t healthy, int64_t time_ms) {
+  std::erase_if(service.successors,
+                [&](const auto& each) { return time_ms - each.second.time_ms > kSuccessorCountsAfterMs; });
+  std::erase_if(service.vacancies, [&](int64_t since_ms) { return time_ms - since_ms > kRestartTakesMs; });
+  std::erase_if(service.losses, [&](const auto& each) {
+    return each.second.is_removed && healthy > 0 &&
+           time_ms - each.second.time_ms > kSmallerServiceIsNormalAfterMs;
+  });
+}
+
+void ServiceLosses::LearnArrival(Service& service, const v1::ServiceEvent& change, bool was_failing,
+                                 int64_t time_ms) {
+  auto lost = service.losses.find(change.id());
+  if (lost == service.losses.end()) {
+    if (storage::IsHealthy(change.previous_state())) return;
+    if (!service.vacancies.empty()) return service.vacancies.pop_back();
+    lost = service.losses.begin();
+    if (lost == service.losses.end()) return;
+  }
+  if (was_failing && (lost->first != change.id() || lost->second.is_removed))
+    service.successors[change.id()] = {lost->first, lost->second, time_ms};
+  service.losses.erase(lost);
 }
 
 void ServiceLosses::Learn(Service& service, const v1::Event& event, int64_t time_ms) {
   const v1::ServiceEvent& change = event.service();
-  const Loss loss{change.revision(), time_ms, event.is_surely_unplanned()};
+  const Loss loss{change.revision(), time_ms, event.is_surely_unplanned(), false,
+                  change.kind() == v1::ServiceEvent::KIND_REMOVED};
   const bool was_healthy = storage::IsHealthy(change.previous_state());
-  const bool was_failing = service.losses.size() > std::exchange(service.healthy, change.healthy());
+  const uint32_t healthy_before = std::exchange(service.healthy, change.healthy());
+  // One pass a second is enough, also when thousands of instances fail together.
+  if (std::exchange(service.learned_ms, time_ms) / 1000 != time_ms / 1000)
+    ForgetOld(service, healthy_before, time_ms);
+  const bool was_failing = service.losses.size() > healthy_before;
   if (change.kind() == v1::ServiceEvent::KIND_FLOOD) {
-    for (auto& [id, each] : service.losses) each.is_doubtful |= change.healthy() > 0;
+    // It may hide deregistrations, and instances that have taken the place of lost ones.
+    for (auto& [id, each] : service.losses) each.is_doubtful |= change.healthy() > 0 && !each.is_removed;
+    for (uint32_t each = healthy_before; each < change.healthy() && !service.losses.empty(); ++each)
+      service.losses.erase(service.losses.begin());
   } else if (event.is_failure()) {
+    service.successors.erase(change.id());
     service.losses[change.id()] = loss;
   } else if (storage::IsHealthy(change.state())) {
     if (change.kind() == v1::ServiceEvent::KIND_HELD) return;
     service.starts.erase(change.id());
-    if (was_healthy && change.kind() != v1::ServiceEvent::KIND_REPLACED) return;
-    if (service.losses.erase(change.id()) == 0 && !was_healthy && !service.losses.empty())
-      service.losses.erase(service.losses.begin());
+    if (!was_healthy || change.kind() == v1::ServiceEvent::KIND_REPLACED)
+      LearnArrival(service, change, was_failing, time_ms);
+  } else if (auto successor = service.successors.extract(change.id()); !successor.empty()) {
+    service.losses[successor.mapped().lost_id] = successor.mapped().loss;
   } else {
+    if (was_healthy && service.vacancies.size() < kMostVacancies) service.vacancies.push_back(time_ms);
+    if (event.is_taken_out()) service.losses.erase(change.id());
     if (change.kind() == v1::ServiceEvent::KIND_REMOVED) {
       service.starts.erase(change.id());
       if (!event.automatic()) service.losses.erase(change.id());
+      if (const auto lost = service.losses.find(change.id()); lost != service.losses.end())
+        lost->second.is_removed = true;
     } else if (change.state() == v1::INSTANCE_STATE_CRITICAL && !service.losses.contains(change.id())) {
       service.starts.try_emplace(change.id(), loss);
     }
@@ -124,6 +175,9 @@ void ServiceLosses::CountLosses(Service& service, const Catalog& catalog, int64_
     if (instance != nullptr) {
       if (IsListedOnMerit(*instance) || IsOutOnPurpose(instance->shown)) return true;
       loss.is_doubtful = false;
+      if (!verdict->is_wanted && !loss.is_surely_unplanned && age_ms < kJobLeavesWithinMs &&
+          ExpiresSoon(instance->shown))
+        return false;
     } else if (loss.is_doubtful || (verdict->healthy > 0 && age_ms > kSmallerServiceIsNormalAfterMs)) {
       return true;
     } else if (!verdict->is_wanted && !(loss.is_surely_unplanned && age_ms < kUnplannedLossCountsForMs)) {
@@ -170,6 +224,7 @@ ServiceLosses::Judgement ServiceLosses::Judge(const Catalog& catalog,
     if (is_wanted_here) service.wanted_ms = now_ms;
     Verdict verdict{name, listed == nullptr ? 0 : HealthyOnMerit(*listed), 0,
                     now_ms - service.wanted_ms < kWantedForMs};
+    ForgetOld(service, verdict.healthy, now_ms);
     CountLosses(service, catalog, now_ms, &verdict);
     const size_t late_starts = CountStarts(service, catalog, now_ms, &verdict);
     if (service.losses.size() > verdict.healthy || (verdict.healthy == 0 && late_starts > 0)) {
@@ -179,7 +234,7 @@ ServiceLosses::Judgement ServiceLosses::Judge(const Catalog& catalog,
     }
     if (verdict.lost > verdict.healthy) judgement.failing.push_back(std::move(verdict));
     entries += service.losses.size() + service.starts.size();
-    entry = service.losses.empty() && service.starts.empty() ? services_.erase(entry) : std::next(entry);
+    entry = service.empty() ? services_.erase(entry) : std::next(entry);
   }
   entries_ = entries;
   lookups_ = std::move(lookups);

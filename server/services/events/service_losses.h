@@ -61,12 +61,24 @@ class ServiceLosses {
     bool is_surely_unplanned = false;
     // A flood has followed, so the journal may lack the event that has ended this loss.
     bool is_doubtful = false;
+    bool is_removed = false;  // by the registry
   };
   using Losses = std::map<std::string, Loss>;  // by id
   struct Service {
     Losses losses;
     Losses starts;
-    uint32_t healthy = 0;   // after its last event
+    // A new instance has ended this loss. The loss returns if that instance leaves again at once.
+    struct Successor {
+      std::string lost_id;
+      Loss loss;
+      int64_t time_ms;
+    };
+    std::map<std::string, Successor> successors;  // by their ids
+    // Healthy instances have stopped as planned at these times. Their return replaces no lost instance.
+    std::vector<int64_t> vacancies;
+    bool empty() const { return losses.empty() && starts.empty() && successors.empty(); }
+    uint32_t healthy = 0;  // after its last event
+    int64_t learned_ms = 0;
     int64_t wanted_ms = 0;  // at any member
   };
   struct Lookups {
@@ -77,6 +89,9 @@ class ServiceLosses {
   };
 
   static void Learn(Service& service, const v1::Event& event, int64_t time_ms);
+  static void LearnArrival(Service& service, const v1::ServiceEvent& change, bool was_failing,
+                           int64_t time_ms);
+  static void ForgetOld(Service& service, uint32_t healthy, int64_t time_ms);
   bool HasCallers(const ServiceName& name, int64_t now_ms) const;
   // These two also forget what has ended.
   void CountLosses(Service& service, const Catalog& catalog, int64_t now_ms, Verdict* verdict) const;

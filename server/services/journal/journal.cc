@@ -66,6 +66,7 @@ void Journal::Load() {
   before_tail_ = marks_;
   own_copied_ = marks_.Of(member_.member_id);
   holes_ = loaded.holes;
+  lost_ = loaded.lost;
   if (loaded.damaged == 0) return;
   member_.log.Warn(
       "the journal lacks some events, because files are damaged or were cut by a crash. To copy all from the "
@@ -101,7 +102,7 @@ void Journal::AddCopy(JournalRecord record, bool follows_hole) {
   if (record.source() == member_.cluster_id) ReleaseHeld(PositionOf(record));
   if (follows_hole && !marks_.Covers(record)) {
     holes_.Raise(record);
-    ++sequence_;  // The next start finds the hole by this missing number.
+    lost_ = ++sequence_;
   }
   if (record.source() != member_.member_id) return AppendEncoded(std::move(record));
   const bool is_lost =
@@ -127,11 +128,18 @@ void Journal::AppendEncoded(JournalRecord record) {
 
 void Journal::Append(JournalRecord record, const v1::Event& event) {
   marks_.Raise(record);
+  if (record.source() == member_.cluster_id && std::exchange(hole_is_open_, false)) {
+    holes_.Raise(record);
+    lost_ = ++sequence_;
+  }
   record.set_sequence(++sequence_);
+  record.set_lost(lost_);
+  record.clear_segments();
   ++added_;
   for (const Listener& listener : listeners_) listener(record, event);
   if (writing_bytes_ > kMostUnwrittenBytes) {
     ++dropped_;
+    lost_ = sequence_;
     holes_.Raise(record);
     problem_ = absl::UnavailableError("the disk is too slow");
     return;
@@ -161,6 +169,7 @@ void Journal::Write() {
 void Journal::OnWritten(uint64_t last_sequence, size_t bytes, size_t lost, const absl::Status& problem) {
   writing_bytes_ -= bytes;
   dropped_ += lost;
+  if (lost > 0) lost_ = std::max(lost_, last_sequence);
   if (problem_.ok() && !problem.ok()) {
     member_.log.Warn("cannot write the journal, so a restart forgets the newest events",
                      {{"reason", WithRealPaths(problem)}});
@@ -197,7 +206,8 @@ void Journal::ReleaseHeld(JournalPosition end) {
   }
 }
 
-void Journal::EndGap() {
+void Journal::EndGap(bool is_filled) {
+  hole_is_open_ |= !is_filled;
   has_gap_ = false;
   ReleaseHeld({std::numeric_limits<int64_t>::max()});
   gap_timer_.reset();

@@ -74,7 +74,8 @@ class Journal {
   // From the start, and from BeginGap() on, the journal may lack events of the log. It holds applied events
   // back until EndGap(), so that the copies of the missing ones come first.
   void BeginGap();
-  void EndGap();
+  // Without `is_filled`, the gap stays as a hole.
+  void EndGap(bool is_filled);
   bool has_gap() const { return has_gap_; }
   // It rises whenever events of the log go missing, also within a gap.
   uint64_t gaps() const { return gaps_; }
@@ -113,7 +114,9 @@ class Journal {
   std::vector<Listener> listeners_;
 
   JournalMarks marks_;
-  JournalMarks holes_;  // Records up to here may be missing.
+  JournalMarks holes_;         // Records up to here may be missing.
+  uint64_t lost_ = 0;          // as in JournalRecord
+  bool hole_is_open_ = false;  // It ends with the next event of the log.
   JournalPosition own_copied_;
   JournalPosition first_own_ = {std::numeric_limits<int64_t>::max()};  // since the start
   uint64_t sequence_ = 0;                                              // of the newest record

@@ -12,7 +12,8 @@ constexpr absl::Duration kAnnouncesEvery = absl::Seconds(2);
 constexpr absl::Duration kAnnouncesAfter = absl::Milliseconds(20);
 constexpr absl::Duration kLooksAtGapEvery = absl::Milliseconds(20);
 constexpr absl::Duration kAsksForPartAfter = absl::Milliseconds(5);
-constexpr absl::Duration kJournalPartTimeLimit = absl::Seconds(1);
+constexpr absl::Duration kJournalPartTimeLimit = absl::Seconds(1), kLongestLoading = absl::Seconds(3);
+constexpr absl::Duration kTriesToFillFor = absl::Seconds(10);
 // A part takes the loop for about two milliseconds.
 constexpr size_t kJournalPartRecords = 1000;
 constexpr size_t kJournalPartBytes = 256 << 10;
@@ -33,7 +34,7 @@ internal::JournalPart PartOfPage(const JournalPage& page) {
 
 // The other member has not applied the query's `matches` and `limit`.
 JournalPage PageOfPart(const JournalQuery& query, internal::JournalPart part) {
-  JournalPage page{.records = {}, .more = true, .next = query.after};
+  JournalPage page{.records = {}, .more = true, .next = query.after, .has_hole = part.has_hole()};
   for (JournalRecord& record : *part.mutable_records()) {
     if (page.records.size() == query.limit) return page;
     page.next.Raise(record);
@@ -105,50 +106,70 @@ void JournalExchange::AskNextInRound() {
   if (!round_.has_value()) return;
   const Holes holes = round_->members.empty() ? Holes::kAccept : Holes::kRefuse;
   std::vector<raft::NodeId>& left = holes == Holes::kAccept ? round_->with_holes : round_->members;
-  if (left.empty()) {
-    const bool is_filled = round_->gaps == journal_.gaps();
-    round_.reset();
-    return is_filled ? journal_.EndGap() : TickSoon();
-  }
+  if (left.empty()) return EndRound();
   const raft::NodeId member = left.back();
   left.pop_back();
-  Fetch(member, holes, [this] { AskNextInRound(); });
+  Fetch(member, holes, [this](bool has_all) {
+    if (round_.has_value()) round_->has_whole_copy |= has_all;
+    AskNextInRound();
+  });
+}
+
+void JournalExchange::EndRound() {
+  const Round round = std::exchange(round_, std::nullopt).value_or(Round());
+  if (round.gaps != journal_.gaps()) return TickSoon();
+  // Members of the level before have no journal.
+  const bool is_filled = round.has_whole_copy || OtherMembers().empty() ||
+                         kernel_.store_status().level() < storage::Level::kSafeChoices;
+  const absl::Duration now = kernel_.loop().Now();
+  failing_since_ = failing_since_.value_or(now);
+  if (!is_filled && now - *failing_since_ < kTriesToFillFor) return TickSoon();
+  failing_since_.reset();
+  journal_.EndGap(is_filled);
 }
 
 // --- Holes ---
 
 void JournalExchange::ReadWithoutHole(const JournalQuery& query, OnPage done) {
-  journal_.Read(Journal::Reader::kMember, query,
-                lifetime_.Guard([this, query, done = std::move(done)](JournalPage page) mutable {
-                  if (!page.has_hole) return done(std::move(page));
-                  AskNextForPage(std::make_shared<Reading>(
-                      Reading{query, std::move(page), OtherMembers(), {kernel_.self()}, std::move(done)}));
-                }));
+  auto take = [this, query, done = std::move(done)](JournalPage page) mutable {
+    if (!page.has_hole) return done(std::move(page));
+    const std::vector<raft::NodeId> others = OtherMembers();
+    const auto reading = std::make_shared<Reading>(
+        Reading{query, others.size(), {{kernel_.self(), std::move(page)}}, std::move(done)});
+    if (others.empty()) return EndReading(*reading);
+    for (const raft::NodeId member : others) {
+      AskForPart(member, QuestionOfQuery(query),
+                 [this, reading, member](std::optional<internal::JournalPart> part) {
+                   OnPartOfReading(*reading, member, std::move(part));
+                 });
+    }
+  };
+  journal_.Read(Journal::Reader::kMember, query, lifetime_.Guard(std::move(take)));
 }
 
-void JournalExchange::AskNextForPage(const std::shared_ptr<Reading>& reading) {
-  if (reading->members.empty()) {
-    // A leader reaches most voters, so it never waits for a member that is down.
-    int lead = 0;
-    for (const MemberInfo& member : kernel_.Members()) {
-      if (member.votes) lead += reading->with_holes.contains(member.id) ? 1 : -1;
-    }
-    return reading->done(lead > 0 ? std::optional(std::move(reading->own)) : std::nullopt);
+void JournalExchange::OnPartOfReading(Reading& reading, raft::NodeId member,
+                                      std::optional<internal::JournalPart> part) const {
+  if (reading.done == nullptr) return;
+  if (part.has_value()) {
+    JournalPage page = PageOfPart(reading.query, *std::move(part));
+    // A member that has nothing new may be behind.
+    if (!page.has_hole && !reading.query.after.Covers(page.next))
+      return std::exchange(reading.done, nullptr)(std::move(page));
+    if (page.has_hole) reading.with_holes[member] = std::move(page);
   }
-  const raft::NodeId member = reading->members.back();
-  reading->members.pop_back();
-  AskForPart(member, QuestionOfQuery(reading->query),
-             [this, reading, member](std::optional<internal::JournalPart> part) {
-               if (!part.has_value()) return AskNextForPage(reading);
-               if (part->has_hole()) {
-                 reading->with_holes.insert(member);
-                 return AskNextForPage(reading);
-               }
-               JournalPage page = PageOfPart(reading->query, *std::move(part));
-               // A member that has nothing new may be behind.
-               if (reading->query.after.Covers(page.next)) return AskNextForPage(reading);
-               reading->done(std::move(page));
-             });
+  if (--reading.unanswered == 0) EndReading(reading);
+}
+
+// A leader reaches most voters, so it never waits for a member that is down.
+void JournalExchange::EndReading(Reading& reading) const {
+  int lead = 0;
+  for (const MemberInfo& member : kernel_.Members()) {
+    if (member.votes) lead += reading.with_holes.contains(member.id) ? 1 : -1;
+  }
+  if (lead <= 0) return reading.done(std::nullopt);
+  std::vector<JournalPage> pages = {reading.with_holes.extract(kernel_.self()).mapped()};
+  for (auto& [member, page] : reading.with_holes) pages.push_back(std::move(page));
+  reading.done(JoinPages(reading.query, pages));
 }
 
 // --- The members' own events ---
@@ -181,7 +202,7 @@ void JournalExchange::OnAnnounced(std::string_view question) {
 }
 
 void JournalExchange::FetchAnnounced(raft::NodeId member) {
-  Fetch(member, Holes::kAccept, [this, member] {
+  Fetch(member, Holes::kAccept, [this, member](bool /*has_all*/) {
     if (std::exchange(fetching_[member], false)) return FetchAnnounced(member);
     fetching_.erase(member);
   });
@@ -196,30 +217,35 @@ std::string JournalExchange::Question() const {
   return QuestionOfQuery({.after = std::move(after)});
 }
 
-void JournalExchange::Fetch(raft::NodeId member, Holes holes, std::function<void()> done) {
+void JournalExchange::Fetch(raft::NodeId member, Holes holes, std::function<void(bool has_all)> done) {
   const std::string question = Question();
   AskForPart(
       member, question,
       [this, member, holes, question, done = std::move(done)](std::optional<internal::JournalPart> part) {
-        if (!part.has_value()) return done();
+        if (!part.has_value()) return done(false);
         if (part->has_hole() && holes == Holes::kRefuse) {
           if (round_.has_value()) round_->with_holes.push_back(member);
-          return done();
+          return done(false);
         }
         for (JournalRecord& record : *part->mutable_records())
           journal_.AddCopy(std::move(record), part->has_hole());
-        if (!part->more() || Question() == question) return done();
+        if (!part->more() || Question() == question) return done(true);
         AfterPause([this, member, holes, done] { Fetch(member, holes, done); });
       });
 }
 
 void JournalExchange::AskForPart(raft::NodeId member, const std::string& question,
-                                 std::function<void(std::optional<internal::JournalPart>)> done) {
-  auto take = [this, member, question, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
+                                 std::function<void(std::optional<internal::JournalPart>)> done,
+                                 absl::Duration waited) {
+  auto take = [this, member, question, waited,
+               done = std::move(done)](const absl::StatusOr<std::string>& answer) {
     internal::JournalPart part;
     if (!answer.ok() || !part.ParseFromString(*answer)) return done(std::nullopt);
     if (!part.is_loading()) return done(std::move(part));
-    AfterPause([this, member, question, done] { AskForPart(member, question, done); });
+    if (waited >= kLongestLoading) return done(std::nullopt);
+    AfterPause([this, member, question, done, waited] {
+      AskForPart(member, question, done, waited + kAsksForPartAfter);
+    });
   };
   queries_.Ask(member, QueryKind::kFetchEvents, question, kJournalPartTimeLimit,
                lifetime_.Guard(std::move(take)));

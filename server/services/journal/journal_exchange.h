@@ -14,7 +14,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,8 +37,8 @@ class JournalExchange {
 
   // Call it after Journal::BeginGap().
   void TickSoon();
-  // Runs a forward query, at another member if this one's journal has a hole there. Only if most voters have
-  // a hole, the page has one. `done` gets nothing if no member can serve the page now.
+  // Runs a forward query, at another member if this one's journal has a hole there. If most voters have
+  // a hole, it joins their pages. `done` gets nothing if no member can serve the page now.
   using OnPage = absl::AnyInvocable<void(std::optional<JournalPage>)>;
   void ReadWithoutHole(const JournalQuery& query, OnPage done);
 
@@ -49,13 +48,13 @@ class JournalExchange {
     uint64_t gaps = 0;  // Journal::gaps() at its start
     std::vector<raft::NodeId> members = {};
     std::vector<raft::NodeId> with_holes = {};  // They are asked again at the end.
+    bool has_whole_copy = false;                // A member has answered to its last event.
   };
   struct Reading {
     JournalQuery query;
-    JournalPage own;
-    std::vector<raft::NodeId> members;  // not asked yet
-    std::set<raft::NodeId> with_holes;
-    OnPage done;
+    size_t unanswered;
+    std::map<raft::NodeId, JournalPage> with_holes;
+    OnPage done;  // null once it is called
   };
   enum class Holes : uint8_t { kRefuse, kAccept };
 
@@ -66,11 +65,14 @@ class JournalExchange {
   void FetchAnnounced(raft::NodeId member);
   void AskNextInRound();
   // Copies events from the member, in its order, until it has no more or fails.
-  void Fetch(raft::NodeId member, Holes holes, std::function<void()> done);
-  void AskNextForPage(const std::shared_ptr<Reading>& reading);
-  // `done` gets nothing if the member does not answer.
+  void Fetch(raft::NodeId member, Holes holes, std::function<void(bool has_all)> done);
+  void OnPartOfReading(Reading& reading, raft::NodeId member,
+                       std::optional<internal::JournalPart> part) const;
+  void EndReading(Reading& reading) const;
+  void EndRound();
+  // `done` gets nothing if the member does not answer, or if its disk hangs.
   void AskForPart(raft::NodeId member, const std::string& question,
-                  std::function<void(std::optional<internal::JournalPart>)> done);
+                  std::function<void(std::optional<internal::JournalPart>)> done, absl::Duration waited = {});
   void AfterPause(std::function<void()> next);
   std::string Question() const;
   std::string Answer(std::string_view question);
@@ -80,7 +82,8 @@ class JournalExchange {
   Journal& journal_;
   const std::function<bool()> has_derived_all_;
   std::optional<Round> round_;
-  std::map<raft::NodeId, bool> fetching_;  // true: the member has announced more meanwhile
+  std::optional<absl::Duration> failing_since_;  // No round has got a whole copy since then.
+  std::map<raft::NodeId, bool> fetching_;        // true: the member has announced more meanwhile
   std::map<uint64_t, std::unique_ptr<Timer>> pauses_;
   uint64_t last_pause_ = 0;
   // A handler must answer at once, so a part from the disk waits here for its question to come again.

@@ -91,6 +91,7 @@ std::vector<JournalFiles::Segment> JournalFiles::AllSegments() const {
 JournalFiles::Loaded JournalFiles::Load(absl::FunctionRef<void(const JournalRecord&)> visit) {
   Loaded loaded;
   std::vector<uint64_t> sequences;
+  JournalRecord head;
   for (const JournalRecord::Lane lane :
        {JournalRecord::CHANGES, JournalRecord::INSTANCES, JournalRecord::EXPIRIES, JournalRecord::AUDIT,
         JournalRecord::REFUSALS}) {
@@ -99,6 +100,9 @@ JournalFiles::Loaded JournalFiles::Load(absl::FunctionRef<void(const JournalReco
       const FileContent file = ReadWholeFile(PathOf(segment));
       segment.bytes = file.bytes.size();
       const auto take = [&](const JournalRecord& record) {
+        if (segment.summary.records == 0) segment.lacks_head = record.segments().empty();
+        if (!record.segments().empty() && record.sequence() > head.sequence()) head = record;
+        loaded.lost = std::max(loaded.lost, record.lost());
         segment.summary.Add(record);
         sequences.push_back(record.sequence());
         visit(record);
@@ -109,30 +113,57 @@ JournalFiles::Loaded JournalFiles::Load(absl::FunctionRef<void(const JournalReco
       lanes_[lane].push_back(std::move(segment));
     }
   }
-  if (const uint64_t lost = NewestLost(std::move(sequences)); lost != 0) loaded.holes = MarksAfter(lost);
+  const uint64_t last_sequence = sequences.empty() ? 0 : std::ranges::max(sequences);
+  loaded.lost = std::max(
+      {loaded.lost, LostWithSegments(head, last_sequence), LostBetweenRecords(std::move(sequences))});
+  if (loaded.lost != 0) loaded.holes = MarksAfter(loaded.lost);
   return loaded;
 }
 
-uint64_t JournalFiles::NewestLost(std::vector<uint64_t> sequences) const {
+uint64_t JournalFiles::LostBetweenRecords(std::vector<uint64_t> sequences) const {
   std::ranges::sort(sequences);
-  uint64_t lost = 0;
   uint64_t kept_from = 1;  // No lane has dropped a record from here on to make space.
   const std::lock_guard lock(mutex_);
   for (const std::deque<Segment>& lane : lanes_) {
     if (!lane.empty() && lane.front().number > 1)
       kept_from = std::max(kept_from, lane.front().summary.first_sequence);
-    // A damaged segment may have had any record before the next segment.
-    uint64_t next = sequences.empty() ? 1 : sequences.back() + 1;
-    for (auto segment = lane.rbegin(); segment != lane.rend(); ++segment) {
-      if (segment->is_closed) lost = std::max(lost, next - 1);
-      if (segment->summary.records > 0) next = segment->summary.first_sequence;
-    }
   }
+  uint64_t lost = 0;
   for (const uint64_t sequence : sequences) {
-    if (sequence > kept_from) lost = std::max(lost, sequence - 1);
+    if (sequence > kept_from) lost = sequence - 1;
     kept_from = std::max(kept_from, sequence + 1);
   }
   return lost;
+}
+
+// A damaged or missing segment may have had any record before the next segment of its lane.
+uint64_t JournalFiles::LostWithSegments(const JournalRecord& head, uint64_t last_sequence) const {
+  uint64_t lost = 0;
+  const std::lock_guard lock(mutex_);
+  for (int lane = 0; std::cmp_less(lane, kLanes); ++lane) {
+    const std::deque<Segment>& segments = lanes_[static_cast<size_t>(lane)];
+    const bool is_named = head.segments_size() > 2 * lane + 1;
+    const uint64_t oldest = std::max<uint64_t>(is_named ? head.segments(2 * lane) : 0, 1);
+    uint64_t expected = is_named ? head.segments(2 * lane + 1) : 0, before_next = last_sequence;
+    for (auto segment = segments.rbegin(); segment != segments.rend(); expected = (segment++)->number - 1) {
+      if (segment->is_closed || (segment->number < expected && expected >= oldest))
+        lost = std::max(lost, before_next);
+      if (segment->summary.records > 0) before_next = segment->summary.first_sequence - 1;
+      if (segment->lacks_head) lost = std::max(lost, before_next);
+    }
+    if (expected >= oldest) lost = std::max(lost, before_next);
+  }
+  return lost;
+}
+
+JournalRecord JournalFiles::HeadOf(const Segment& segment, JournalRecord first) const {
+  const std::lock_guard lock(mutex_);
+  for (const std::deque<Segment>& lane : lanes_) {
+    const bool is_own = &lane == &lanes_[segment.lane];
+    first.add_segments(!lane.empty() ? lane.front().number : is_own ? segment.number : 0);
+    first.add_segments(is_own ? segment.number : lane.empty() ? 0 : lane.back().number);
+  }
+  return first;
 }
 
 JournalMarks JournalFiles::MarksAfter(uint64_t sequence) const {
@@ -208,7 +239,11 @@ size_t JournalFiles::Append(std::span<const JournalRecordPtr> records, absl::Sta
       std::string frames;
       size_t count = 0;
       for (; count < left.size() && segment.bytes + frames.size() < limits_.segment_bytes; ++count) {
-        AppendFrame(*left[count], &frames);
+        if (segment.bytes + frames.size() == 0) {
+          AppendFrame(HeadOf(segment, *left[count]), &frames);
+        } else {
+          AppendFrame(*left[count], &frames);
+        }
         segment.summary.Add(*left[count]);
       }
       left = left.subspan(count);

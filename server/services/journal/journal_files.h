@@ -41,6 +41,7 @@ class JournalFiles {
   const std::string& folder() const { return folder_; }
   struct Loaded {
     size_t damaged = 0;  // segments
+    uint64_t lost = 0;   // the sequence number of the newest lost record
     JournalMarks holes;  // They cover each lost record that a later one of its source has followed.
   };
   // Visits all records, the lane CHANGES first.
@@ -65,13 +66,17 @@ class JournalFiles {
     uint64_t number;
     uint64_t bytes = 0;
     bool is_closed = false;  // It may end with a broken record, which would hide later ones.
+    bool lacks_head = false;
     JournalSummary summary = {};
   };
 
   std::string PathOf(const Segment& segment) const;
   std::vector<Segment> AllSegments() const;
-  // Returns the sequence number of the newest lost record, or 0. `sequences` are those of all stored records.
-  uint64_t NewestLost(std::vector<uint64_t> sequences) const;
+  // These return the sequence number of the newest record that may be lost, or 0. `sequences` are those of
+  // all stored records. `head` is the newest record that begins a segment.
+  uint64_t LostBetweenRecords(std::vector<uint64_t> sequences) const;
+  uint64_t LostWithSegments(const JournalRecord& head, uint64_t last_sequence) const;
+  JournalRecord HeadOf(const Segment& segment, JournalRecord first) const;
   // For each source, the first position that follows this sequence number, or else its last.
   JournalMarks MarksAfter(uint64_t sequence) const;
   // Returns the segment that takes the lane's next records. It drops old ones to make room for a new one.

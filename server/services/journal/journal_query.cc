@@ -40,6 +40,36 @@ void JournalMarks::Raise(const JournalMarks& other) {
   for (const auto& [source, position] : other.marks_) Raise(source, position);
 }
 
+void JournalMarks::Lower(const JournalMarks& other) {
+  for (auto& [source, position] : marks_) position = std::min(position, other.Of(source));
+}
+
+JournalPage JoinPages(const JournalQuery& query, const std::vector<JournalPage>& pages) {
+  JournalPage joined{.records = {},
+                     .more = std::ranges::any_of(pages, &JournalPage::more),
+                     .next = query.after,
+                     .has_hole = true};
+  for (const JournalPage& page : pages) joined.next.Raise(page.next);
+  for (const JournalPage& page : pages) {
+    if (page.more) joined.next.Lower(page.next);
+  }
+  if (query.after.Covers(joined.next)) return pages.front();
+  std::map<uint64_t, std::map<JournalPosition, JournalRecordPtr>> by_source;
+  for (const JournalPage& page : pages) {
+    for (const JournalRecordPtr& record : page.records) {
+      if (joined.next.Covers(*record)) by_source[record->source()].emplace(PositionOf(*record), record);
+    }
+  }
+  // Each source keeps its order, and the times decide between the sources.
+  while (!by_source.empty()) {
+    const auto oldest = std::ranges::min_element(
+        by_source, {}, [](const auto& source) { return source.second.begin()->second->time_ms(); });
+    joined.records.push_back(oldest->second.extract(oldest->second.begin()).mapped());
+    if (oldest->second.empty()) by_source.erase(oldest);
+  }
+  return joined;
+}
+
 void JournalSummary::Add(const JournalRecord& record) {
   marks.Raise(record);
   if (records++ == 0) first_sequence = record.sequence();

@@ -46,6 +46,7 @@ class JournalMarks {
   void Raise(uint64_t source, JournalPosition position);
   void Raise(const JournalRecord& record) { Raise(record.source(), PositionOf(record)); }
   void Raise(const JournalMarks& other);
+  void Lower(const JournalMarks& other);
 
  private:
   std::map<uint64_t, JournalPosition> marks_;
@@ -77,6 +78,10 @@ struct JournalPage {
   JournalMarks next;      // With it as `after`, a forward query goes on behind this page.
   bool has_hole = false;  // The member may have lost records that belong to this page or to a later one.
 };
+
+// Joins the pages that several members have for one forward query, as far as all of them reach. If that is
+// nowhere, because the members have got their sources in very different orders, the first page counts.
+JournalPage JoinPages(const JournalQuery& query, const std::vector<JournalPage>& pages);
 
 // What a query needs to know to pass over a file.
 struct JournalSummary {

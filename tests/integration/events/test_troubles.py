@@ -61,6 +61,7 @@ def test_planned_ends_raise_nothing_and_a_failed_majority_does(cli, cluster):
     names = ["stops", "drains", "by-hand", "down-then-stops", "starts", "half", "most"]
     watches = [root.Registry.Watch.stream(service=name) for name in names]
     register(root, "job", "a", ttl_s=2, remove_after_s=1)
+    register(root, "slow-job", "a", ttl_s=1, remove_after_s=200)
     for name in names[:4]:
         register(root, name, "a", ttl_s=3600)
     cairn("service", "deregister", "stops", "a")

@@ -178,6 +178,21 @@ def test_a_member_copies_no_hole_while_another_journal_is_whole(server, tmp_path
         assert len(at.ListEvents(kinds=["release"]).events) == 20
 
 
+def test_holes_in_different_places_at_all_members_lose_nothing(server, tmp_path):
+    chat = Receiver()
+    with AuthCluster(server, members=3, flags=["--election-timeout=2000", write_receivers(tmp_path, chat)]) as cluster:
+        cluster.lead_from(0)
+        publish_twenty(cluster)
+        for member in (0, 1):
+            restart_after(cluster, member, lambda file: flip_a_bit(file.with_name("instances.1")))
+        restart_after(cluster, 2, flip_a_bit)
+        cluster.lead_from(2)
+        publish(cluster.caller(2), "shop/prod/cart", "last")
+        with chat:
+            wait_until(lambda: 21 in releases(chat), PATIENCE, "the last release", 0.2)
+        assert releases(chat) == list(range(1, 22))
+
+
 def test_holes_at_all_members_that_run_stop_no_receiver(server, tmp_path):
     chat = Receiver()
     with AuthCluster(server, members=3, flags=["--election-timeout=2000", write_receivers(tmp_path, chat)]) as cluster:

@@ -1,6 +1,9 @@
 #include "server/services/events/service_losses.h"
 
+#include <algorithm>
+#include <map>
 #include <string>
+#include <utility>
 
 #include "gtest/gtest.h"
 #include "tests/unit/server/services/registry/registry_fixture.h"
@@ -22,11 +25,21 @@ class ServiceLossesTest : public testing::Test {
     change.set_id(id);
     change.set_kind(kind);
     change.set_state(state);
+    change.set_previous_state(std::exchange(states_[id], state));
+    change.set_healthy(static_cast<uint32_t>(std::ranges::count_if(
+        states_, [](const auto& each) { return each.second == v1::INSTANCE_STATE_PASSING; })));
+    event.set_is_taken_out(state == v1::INSTANCE_STATE_DRAINING);
     losses_.OnInstanceEvent(event, now_ms_);
   }
   void Crash(const std::string& id) {
     Tell(v1::ServiceEvent::KIND_CHANGED, id, v1::INSTANCE_STATE_CRITICAL, true);
     Tell(v1::ServiceEvent::KIND_REMOVED, id, v1::INSTANCE_STATE_UNSPECIFIED, true);
+  }
+  void Start(const std::string& id) {
+    Tell(v1::ServiceEvent::KIND_REGISTERED, id, v1::INSTANCE_STATE_PASSING, false);
+  }
+  void Stop(const std::string& id) {
+    Tell(v1::ServiceEvent::KIND_REMOVED, id, v1::INSTANCE_STATE_UNSPECIFIED, false);
   }
   // Returns the losses that count after that time.
   uint32_t LostAfter(int64_t seconds) {
@@ -36,6 +49,7 @@ class ServiceLossesTest : public testing::Test {
     return failing.empty() ? 0 : failing.at(0).lost;
   }
 
+  std::map<std::string, v1::InstanceState> states_;
   Catalog catalog_;
   ServiceLosses losses_;
   int64_t now_ms_ = 1'800'000'000'000;
@@ -111,6 +125,50 @@ TEST_F(ServiceLossesTest, ASuccessorOrADeregistrationEndsALoss) {
   EXPECT_EQ(LostAfter(1), 2U);
   Tell(v1::ServiceEvent::KIND_REGISTERED, "new", v1::INSTANCE_STATE_PASSING, false);
   EXPECT_EQ(LostAfter(1), 1U);
+}
+
+TEST_F(ServiceLossesTest, TheRestartOfASurvivorEndsNoLoss) {
+  is_watched_ = true;
+  for (const char* id : {"a", "b", "c", "d", "e"}) Start(id);
+  for (const char* id : {"a", "b", "c"}) Crash(id);
+  Stop("d");
+  Start("d2");
+  EXPECT_EQ(LostAfter(1), 3U);
+  Start("f");
+  EXPECT_EQ(LostAfter(1), 2U);
+}
+
+TEST_F(ServiceLossesTest, ASuccessorThatLeavesAtOnceEndsNoLoss) {
+  is_watched_ = true;
+  for (const char* id : {"a", "b"}) Crash(id);
+  Start("c");
+  Stop("c");
+  EXPECT_EQ(LostAfter(1), 2U);
+  for (const char* id : {"c", "d"}) Start(id);
+  EXPECT_EQ(LostAfter(20), 0U);
+  for (const char* id : {"c", "d"}) Stop(id);
+  EXPECT_EQ(LostAfter(1), 0U);
+}
+
+TEST_F(ServiceLossesTest, AReplayEndsTheLossesThatWereDrainedOrHadGrownOld) {
+  is_watched_ = true;
+  Tell(v1::ServiceEvent::KIND_CHANGED, "a", v1::INSTANCE_STATE_CRITICAL, true);
+  Tell(v1::ServiceEvent::KIND_CHANGED, "a", v1::INSTANCE_STATE_DRAINING, false);
+  Tell(v1::ServiceEvent::KIND_REMOVED, "a", v1::INSTANCE_STATE_UNSPECIFIED, true);
+  EXPECT_EQ(LostAfter(1), 0U);
+  Start("d");
+  for (const char* id : {"b", "c"}) Crash(id);
+  now_ms_ += 3'600'000;
+  Stop("d");
+  EXPECT_EQ(LostAfter(1), 0U);
+}
+
+TEST_F(ServiceLossesTest, AFloodEndsNoLossThatTheRegistryHasRemoved) {
+  is_watched_ = true;
+  Start("c");
+  for (const char* id : {"a", "b"}) Crash(id);
+  Tell(v1::ServiceEvent::KIND_FLOOD, "", v1::INSTANCE_STATE_UNSPECIFIED, true);
+  EXPECT_EQ(LostAfter(1), 2U);
 }
 
 }  // namespace

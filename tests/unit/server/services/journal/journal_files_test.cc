@@ -136,6 +136,37 @@ TEST_F(JournalFilesTest, ACrashBetweenTheWritesOfTwoLanesLeavesAHoleThatEnds) {
   EXPECT_EQ(holes_.Of(2).revision, 1);
 }
 
+TEST_F(JournalFilesTest, ADeletedSegmentIsAHoleAlsoBeforeThoseThatAnotherLaneHasDropped) {
+  const auto files = Open(/*segments=*/4);
+  for (int i = 0; i < 25; ++i) Add(*files, JournalRecord::CHANGES);
+  for (int i = 0; i < 100; ++i) Add(*files, JournalRecord::INSTANCES);
+  for (const char* name : {"changes.1", "changes.2", "changes.3"}) {
+    std::filesystem::rename(path_ + "/events/" + name, path_ + "/aside");
+    Open();
+    EXPECT_GT(holes_.Of(1).revision, 0) << name;
+    std::filesystem::rename(path_ + "/aside", path_ + "/events/" + name);
+  }
+  Open();
+  EXPECT_EQ(holes_.Of(1).revision, 0);
+  std::filesystem::remove_all(path_ + "/events");
+  Add(*files, JournalRecord::CHANGES);
+  Open();
+  EXPECT_EQ(holes_.Of(1).revision, 126);
+}
+
+TEST_F(JournalFilesTest, JoinedPagesFillEachOthersHolesAsFarAsAllReach) {
+  const auto files = Open();
+  std::vector<JournalRecordPtr> all;
+  all.reserve(6);
+  for (int i = 0; i < 6; ++i) all.push_back(Add(*files, JournalRecord::CHANGES));
+  JournalPage cut{.records = {all[1], all[3]}, .more = true, .next = {}};
+  cut.next.Raise(*all[3]);
+  const JournalPage joined = JoinPages({}, {{.records = {all[0], all[2], all[5]}, .next = marks_}, cut});
+  EXPECT_EQ(joined.records, (std::vector{all[0], all[1], all[2], all[3]}));
+  EXPECT_EQ(joined.next.Of(1).revision, 4);
+  EXPECT_TRUE(joined.more);
+}
+
 TEST_F(JournalFilesTest, PagesOfAnySizeHaveEachMatchOnceAndInOrder) {
   std::mt19937 random(7);
   const auto files = Open();
