@@ -8,13 +8,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "boost/asio/write.hpp"
+#include "common/compression.h"
 #include "gtest/gtest.h"
 #include "proto/cairn/v1/registry.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/wire/http/http_error.h"
 #include "server/wire/http/http_server.h"
 #include "server/wire/http/message_json.h"
-#include "server/wire/rpc/compression.h"
 #include "server/wire/rpc/request_shape.h"
 #include "server/wire/rpc/server.h"
 // stream.h must come first in a joint build: the function Frame of wire.h hides its struct Frame.
@@ -150,7 +150,7 @@ Inputs GrpcSeeds() {
   txn.add_compare()->set_key("key");
   txn.add_success()->mutable_request_txn()->add_failure()->mutable_request_put()->set_value("value");
   const std::string message = rpc::Framed(txn.SerializeAsString());
-  std::string packed = rpc::Framed(rpc::Gzip(txn.SerializeAsString()));
+  std::string packed = rpc::Framed(Gzip(txn.SerializeAsString()));
   packed[0] = 1;
   const auto call = [](uint32_t stream, const char* path, const std::string& name, const std::string& value,
                        const std::string& body) {

@@ -9,9 +9,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "common/compression.h"
 #include "server/api/console/console_files.h"
 #include "server/wire/http/accepts_gzip.h"
-#include "server/wire/rpc/compression.h"
 
 namespace cairn::server {
 namespace {
@@ -59,8 +59,8 @@ HttpResponse ConsoleResponse(const HttpRequest& request, const storage::AuthTabl
     response.headers.emplace_back("content-encoding", "gzip");
     response.body = file->gzipped;
   } else {
-    const rpc::GunzipResult result = rpc::Gunzip(file->gzipped, kMaxConsoleFileBytes, &response.body);
-    CAIRN_CHECK(result == rpc::GunzipResult::kOk) << "the build embeds valid gzip";
+    const GunzipResult result = Gunzip(file->gzipped, kMaxConsoleFileBytes, &response.body);
+    CAIRN_CHECK(result == GunzipResult::kOk) << "the build embeds valid gzip";
   }
   return response;
 }

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/check.h"
-#include "server/wire/rpc/compression.h"
+#include "common/compression.h"
 
 namespace cairn::server::eureka {
 namespace {
@@ -77,7 +77,7 @@ Document GzipJoiner::Finish() {
 std::string TextOf(const Document& document) {
   std::string text;
   text.reserve(document.text_bytes + (16 << 10));  // Gunzip may grow the text by one block beyond its size.
-  CAIRN_CHECK(rpc::Gunzip(document.gzip, document.text_bytes, &text) == rpc::GunzipResult::kOk)
+  CAIRN_CHECK(Gunzip(document.gzip, document.text_bytes, &text) == GunzipResult::kOk)
       << "the parts are not gzip";
   return text;
 }

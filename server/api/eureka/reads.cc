@@ -7,10 +7,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/compression.h"
 #include "common/names/names.h"
 #include "server/wire/http/accepts_gzip.h"
 #include "server/wire/http/http_error.h"
-#include "server/wire/rpc/compression.h"
 
 namespace cairn::server::eureka {
 namespace {
@@ -31,7 +31,7 @@ void CompressAsWhole(Document& document) {
   if (std::exchange(document.is_compact, true) || document.gzip.size() < kMinGzipBytes) return;
   if (document.text_bytes > kMaxTextBytesOnLoop || document.gzip.size() < document.text_bytes / kGoodRatio)
     return;
-  std::string whole = rpc::Gzip(TextOf(document));
+  std::string whole = Gzip(TextOf(document));
   if (whole.size() < document.gzip.size())
     document.gzip = std::string(whole);  // The copy has no spare capacity.
 }

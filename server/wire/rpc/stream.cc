@@ -8,7 +8,7 @@
 #include "boost/asio/post.hpp"
 #include "google/protobuf/descriptor.h"
 #include "server/access/refusal.h"
-#include "server/wire/rpc/compression.h"
+#include "common/compression.h"
 #include "server/wire/rpc/connection.h"
 #include "server/wire/rpc/request_shape.h"
 #include "server/wire/rpc/status.h"

@@ -1,4 +1,4 @@
-#include "server/wire/rpc/compression.h"
+#include "common/compression.h"
 
 #include <gtest/gtest.h>
 

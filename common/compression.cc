@@ -1,4 +1,4 @@
-#include "server/wire/rpc/compression.h"
+#include "common/compression.h"
 
 #include <zlib.h>
 
@@ -7,7 +7,7 @@
 
 #include "common/check.h"
 
-namespace cairn::rpc {
+namespace cairn {
 namespace {
 
 constexpr int kGzipWindowBits = 15 + 16;  // zlib's way to ask for the gzip format
@@ -65,4 +65,4 @@ std::string Gzip(std::string_view message) {
   return compressed;
 }
 
-}  // namespace cairn::rpc
+}  // namespace cairn

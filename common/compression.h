@@ -1,15 +1,15 @@
 // gzip for messages, with a bound on what may come out of it.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_WIRE_RPC_COMPRESSION_H_
-#define CAIRN_SERVER_WIRE_RPC_COMPRESSION_H_
+#ifndef CAIRN_COMMON_COMPRESSION_H_
+#define CAIRN_COMMON_COMPRESSION_H_
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
-namespace cairn::rpc {
+namespace cairn {
 
 enum class GunzipResult : uint8_t { kOk, kTooLarge, kCorrupt };
 
@@ -18,6 +18,6 @@ GunzipResult Gunzip(std::string_view compressed, size_t max_bytes, std::string* 
 
 std::string Gzip(std::string_view message);
 
-}  // namespace cairn::rpc
+}  // namespace cairn
 
-#endif  // CAIRN_SERVER_WIRE_RPC_COMPRESSION_H_
+#endif  // CAIRN_COMMON_COMPRESSION_H_
