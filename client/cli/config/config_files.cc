@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/consul_import.h"
 #include "client/cli/config/spring_import.h"
 #include "client/cli/config/stored_items.h"
 #include "client/cli/old_cluster.h"
@@ -52,52 +54,21 @@ struct ImportArguments {
   std::string file, format, prefix;
   std::optional<std::string> profile;
   std::vector<std::string> search_paths, secret_patterns;
+  std::optional<std::string> keys;
+  ConsulLayout layout;
   bool replace = false;
 };
 
-int ImportFolder(Session& session, const ImportArguments& arguments) {
-  const EditArguments& edit = arguments.edit;
-  if (!arguments.format.empty() || !arguments.prefix.empty() || !edit.draft.empty() ||
-      edit.publication.base.has_value()) {
-    return session.FailUsage(absl::InvalidArgumentError(
-        "a folder gives several releases: leave out --format, --prefix, --draft and --base"));
-  }
-  SpringFolderOptions options{.search_paths = arguments.search_paths};
-  if (arguments.profile.has_value())
-    options.profiles = std::vector<std::string>(absl::StrSplit(*arguments.profile, ',', absl::SkipEmpty()));
-  return ImportSpringFolder(session, edit.publication, arguments.file, options, arguments.replace,
-                            arguments.secret_patterns);
-}
+// The items, and how they were written.
+struct ReadItems {
+  ConfigItems items;
+  FileFormat format;
+  std::set<std::string> secret_keys;
+};
 
-int Import(Session& session, const ImportArguments& arguments) {
-  if (!arguments.secret_patterns.empty()) {
-    if (absl::Status old = RefuseOldCluster(session.client()); !old.ok()) return session.Fail(old);
-  }
-  std::error_code error;
-  if (arguments.file != "-" && std::filesystem::is_directory(arguments.file, error))
-    return ImportFolder(session, arguments);
-  if (!arguments.search_paths.empty())
-    return session.FailUsage(
-        absl::InvalidArgumentError("--search-paths needs a folder: leave it out for a file"));
+int ImportItems(Session& session, const ImportArguments& arguments, const ReadItems& read) {
   const PublicationArguments& publication = arguments.edit.publication;
-  const absl::StatusOr<FileFormat> format = ChosenFormat(arguments.format, arguments.file);
-  if (!format.ok()) {
-    return session.FailUsage(absl::InvalidArgumentError(
-        absl::StrCat(format.status().message(),
-                     ". To store a whole file as one item, such as TOML, run: cairn config set "
-                     "NAMESPACE KEY --file FILE")));
-  }
-  const absl::StatusOr<std::string> text = ReadInput(session, arguments.file, kFileBytes);
-  if (!text.ok()) return session.FailUsage(text.status());
-  absl::StatusOr<ConfigItems> read =
-      arguments.profile.has_value() ? ReadProfiles(*text, *format, absl::StrSplit(*arguments.profile, ','))
-                                    : ReadDocument(*text, *format);
-  if (!read.ok()) {
-    return session.FailUsage(
-        absl::InvalidArgumentError(absl::StrCat(arguments.file == "-" ? "standard input" : arguments.file,
-                                                ": ", std::string(read.status().message()))));
-  }
-  const ConfigItems& wanted = *read;
+  const ConfigItems& wanted = read.items;
   ConfigClient config(session.client());
   const std::string& draft = arguments.edit.draft;
   const absl::StatusOr<StoredItems> known = ReadEditTarget(config, arguments.edit);
@@ -107,7 +78,7 @@ int Import(Session& session, const ImportArguments& arguments) {
   if (!effective.ok()) return session.Fail(effective.status());
   const absl::StatusOr<ImportPlan> plan = PlanImportOf(
       wanted, known->items, effective->items,
-      {*format, arguments.prefix, arguments.replace, arguments.secret_patterns, KeysInSecretComments(*text)});
+      {read.format, arguments.prefix, arguments.replace, arguments.secret_patterns, read.secret_keys});
   if (!plan.ok()) return session.FailUsage(plan.status());
   if (!plan->blank_secrets.empty()) {
     session.Note(absl::StrCat("a secret needs a value, so the import leaves these keys alone: ",
@@ -129,6 +100,87 @@ int Import(Session& session, const ImportArguments& arguments) {
   return ApplyEdit(session, arguments.edit, *known, edit);
 }
 
+int ImportKeys(Session& session, const ImportArguments& arguments, const std::string& prefix) {
+  const EditArguments& edit = arguments.edit;
+  const bool is_tenant = edit.publication.name_space.find('/') == std::string::npos;
+  if (is_tenant && (!arguments.prefix.empty() || !edit.draft.empty() || edit.publication.base.has_value())) {
+    return session.FailUsage(absl::InvalidArgumentError(
+        "a tenant's keys give several releases: leave out --prefix, --draft and --base, or name a whole namespace"));
+  }
+  ConsulLayout layout = arguments.layout;
+  if (layout.profile_separator.empty()) return session.FailUsage(absl::InvalidArgumentError("--profile-separator is empty"));
+  layout.prefix = prefix.empty() || prefix.ends_with('/') ? prefix : prefix + '/';
+  const bool reads_cluster = arguments.file.empty();
+  const absl::StatusOr<KeyValues> keys =
+      reads_cluster ? ReadKeysOfCluster(session, layout.prefix) : ReadKeysOfExport(session, arguments.file, layout.prefix);
+  if (!keys.ok()) return reads_cluster ? session.Fail(keys.status()) : session.FailUsage(keys.status());
+  const absl::StatusOr<ConsulPlan> plan = is_tenant ? PlanConsulKeys(*keys, layout) : PlanConsulFolder(*keys, layout);
+  if (!plan.ok()) return session.FailUsage(plan.status());
+  for (const std::string& warning : plan->warnings) session.Note("warning: " + Printable(warning));
+  if (is_tenant) return ImportConsulPlan(session, edit.publication, *plan, arguments.replace, arguments.secret_patterns);
+  const ConsulItems& folder = plan->namespaces.begin()->second;
+  return ImportItems(session, arguments, {folder.items, folder.format, {}});
+}
+
+int ImportFolder(Session& session, const ImportArguments& arguments) {
+  const EditArguments& edit = arguments.edit;
+  if (!arguments.format.empty() || !arguments.prefix.empty() || !edit.draft.empty() ||
+      edit.publication.base.has_value()) {
+    return session.FailUsage(absl::InvalidArgumentError(
+        "a folder gives several releases: leave out --format, --prefix, --draft and --base"));
+  }
+  SpringFolderOptions options{.search_paths = arguments.search_paths};
+  if (arguments.profile.has_value())
+    options.profiles = std::vector<std::string>(absl::StrSplit(*arguments.profile, ',', absl::SkipEmpty()));
+  return ImportSpringFolder(session, edit.publication, arguments.file, options, arguments.replace,
+                            arguments.secret_patterns);
+}
+
+int Import(Session& session, const ImportArguments& arguments) {
+  if (!arguments.secret_patterns.empty()) {
+    if (absl::Status old = RefuseOldCluster(session.client()); !old.ok()) return session.Fail(old);
+  }
+  if (arguments.keys.has_value()) return ImportKeys(session, arguments, *arguments.keys);
+  if (arguments.file.empty()) return session.FailUsage(absl::InvalidArgumentError("name a file or a folder, or pass --keys"));
+  std::error_code error;
+  if (arguments.file != "-" && std::filesystem::is_directory(arguments.file, error))
+    return ImportFolder(session, arguments);
+  if (!arguments.search_paths.empty())
+    return session.FailUsage(
+        absl::InvalidArgumentError("--search-paths needs a folder: leave it out for a file"));
+  const absl::StatusOr<FileFormat> format = ChosenFormat(arguments.format, arguments.file);
+  if (!format.ok()) {
+    return session.FailUsage(absl::InvalidArgumentError(
+        absl::StrCat(format.status().message(),
+                     ". To store a whole file as one item, such as TOML, run: cairn config set "
+                     "NAMESPACE KEY --file FILE")));
+  }
+  const absl::StatusOr<std::string> text = ReadInput(session, arguments.file, kFileBytes);
+  if (!text.ok()) return session.FailUsage(text.status());
+  absl::StatusOr<ConfigItems> read =
+      arguments.profile.has_value() ? ReadProfiles(*text, *format, absl::StrSplit(*arguments.profile, ','))
+                                    : ReadDocument(*text, *format);
+  if (!read.ok()) {
+    return session.FailUsage(
+        absl::InvalidArgumentError(absl::StrCat(arguments.file == "-" ? "standard input" : arguments.file,
+                                                ": ", std::string(read.status().message()))));
+  }
+  return ImportItems(session, arguments, {*std::move(read), *format, KeysInSecretComments(*text)});
+}
+
+void AddKeysOfImport(CLI::App& command, ImportArguments* arguments) {
+  CLI::Option* keys = command.add_option("--keys", arguments->keys, "Import the keys with this prefix")
+                          ->type_name("PREFIX")->excludes("--format", "--profile", "--search-paths");
+  ConsulLayout& layout = arguments->layout;
+  command.add_option("--layout", layout.format, "For keys: Spring's format. Without it, both key-value and files count")
+      ->check(CLI::IsMember(kConsulFormats))->needs(keys);
+  command.add_option("--profile-separator", layout.profile_separator, "For keys: what stands between an application and its profile")
+      ->capture_default_str()->needs(keys);
+  command.add_option("--data-key", layout.data_key, "For keys: the one with the document")->capture_default_str()->needs(keys);
+  command.add_option("--default-context", layout.default_context, "For keys: the name that all applications share")
+      ->capture_default_str()->needs(keys);
+}
+
 void AddImport(CLI::App& config, Action* action) {
   auto arguments = std::make_shared<ImportArguments>();
   CLI::App* command = config.add_subcommand(
@@ -139,8 +191,12 @@ void AddImport(CLI::App& config, Action* action) {
       "and lists JSON; null hides what parents have. Published only on top of what it was compared with.\n\n"
       "With a tenant and the folder of a Spring Config Server, it publishes each file whole, in the\n"
       "namespace of its application and profile. --secret then matches keys such as application.yml.\n\n"
+      "With a tenant and --keys, it reads the keys of Spring Cloud Consul Config, from the cluster or from a\n"
+      "file of consul kv export. With a whole namespace, the prefix is one application's folder.\n\n"
       "Examples:\n"
       "  cairn config import acme config-repo/ --dry-run\n"
+      "  cairn config import acme --keys config/ --dry-run\n"
+      "  consul kv export config/ | cairn config import acme - --keys config/ --layout yaml\n"
       "  cairn config import acme/prod/shop shop.yaml --dry-run\n"
       "  cairn config import acme/prod/shop shop.yaml -m 'from the old system'\n"
       "  cairn config import acme/prod/shop db.properties --prefix db. --replace\n"
@@ -149,7 +205,7 @@ void AddImport(CLI::App& config, Action* action) {
       "  cairn config import acme/prod/shop shop.env --secret '*password*' --secret '*_token'\n"
       "  ssh old cat .env | cairn config import acme/prod/shop - --format env");
   AddConfigNamespace(*command, &arguments->edit.publication.name_space);
-  command->add_option("file", arguments->file, "The file or folder; - is standard input")->required();
+  command->add_option("file", arguments->file, "The file or folder; - is standard input");
   AddFormat(*command, &arguments->format);
   command->add_option("--prefix", arguments->prefix, "Put before each key");
   command->add_option("--profile", arguments->profile,
@@ -160,6 +216,7 @@ void AddImport(CLI::App& config, Action* action) {
                    "For a folder: the Config Server's search paths, such as '{application}'")
       ->delimiter(',')
       ->allow_extra_args(false);
+  AddKeysOfImport(*command, arguments.get());
   command->add_flag("--replace", arguments->replace,
                     "Also remove the items (with the prefix) that are not in the file, except secrets");
   command

@@ -2,21 +2,15 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <map>
 #include <system_error>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "client/cli/arguments.h"
 #include "client/cli/config/config_text.h"
-#include "client/cli/config/large_edits.h"
+#include "client/cli/config/namespace_import.h"
 #include "client/cli/config/stored_items.h"
-#include "client/cli/old_cluster.h"
-#include "client/terminal/progress.h"
-#include "client/terminal/table.h"
 #include "client/terminal/text.h"
 #include "common/config_files/import_export.h"
 #include "common/config_files/secret_comments.h"
@@ -34,14 +28,8 @@ namespace fs = std::filesystem;
 constexpr size_t kImportedFileBytes = 1 << 20;  // the limit of an item's value
 constexpr size_t kImportedFiles = 100'000;
 
-struct ImportedNamespace {
-  v1::ConfigEdit edit;
-  std::map<std::string, std::string> paths;  // by the item's key
-  v1::PublishResponse answer;
-};
-
 struct FolderImport {
-  std::map<std::string, ImportedNamespace> namespaces;
+  ImportedNamespaces namespaces;
   std::vector<std::string> warnings;
 };
 
@@ -150,78 +138,6 @@ absl::Status RemoveOtherItems(Session& session, const std::string& name, Importe
   return absl::OkStatus();
 }
 
-std::vector<std::string> PathsOf(const ImportedNamespace& target) {
-  std::vector<std::string> paths;
-  paths.reserve(target.paths.size());
-  for (const auto& [key, path] : target.paths) paths.push_back(path);
-  return paths;
-}
-
-// Stops at the first failure, and names its files.
-absl::Status PublishNamespaces(Session& session, PublicationArguments publication,
-                               FolderImport* folder_import) {
-  Progress progress(session.progress());
-  for (auto& [name, target] : folder_import->namespaces) {
-    if (target.answer.unchanged()) continue;
-    progress.Text(absl::StrCat(publication.dry_run ? "checking " : "publishing ", Printable(name)));
-    publication.name_space = name;
-    absl::StatusOr<v1::PublishResponse> answer = PublishEdit(session, publication, target.edit);
-    if (!answer.ok()) {
-      session.Note(absl::StrCat(
-          "stopped at ", Printable(absl::StrJoin(PathsOf(target), ", ")), " for ", Printable(name),
-          publication.dry_run ? ": nothing is published" : ": run the command again to publish the rest"));
-      return answer.status();
-    }
-    target.answer = *std::move(answer);
-  }
-  return absl::OkStatus();
-}
-
-// Reads the answers of the dry runs.
-absl::Status ConfirmErasedItems(Session& session, const FolderImport& folder_import,
-                                const PublicationArguments& publication) {
-  const auto is_blank = [](const v1::ConfigItem& item) {
-    return !item.secret() && absl::StripAsciiWhitespace(item.value()).empty();
-  };
-  std::vector<std::string> findings;
-  for (const auto& [name, target] : folder_import.namespaces) {
-    for (const v1::ConfigItemChange& change : target.answer.diff().items()) {
-      if (change.has_after() && is_blank(change.after()) && !is_blank(change.before()))
-        findings.push_back(absl::StrCat(Printable(target.paths.at(change.key())),
-                                        " is empty, and erases its item in ", Printable(name)));
-    }
-  }
-  if (findings.empty()) return absl::OkStatus();
-  if (!publication.dry_run) return session.Confirm(absl::StrJoin(findings, "; "), publication.yes);
-  session.Note("warning: " + absl::StrJoin(findings, "; "));
-  return absl::OkStatus();
-}
-
-void PrintFolderImport(Session& session, const FolderImport& folder_import, bool dry_run) {
-  Table table({"NAMESPACE", ">RELEASE", "STATE", "FILES"});
-  Json list = Json::array();
-  for (const auto& [name, target] : folder_import.namespaces) {
-    const v1::PublishResponse& answer = target.answer;
-    for (const std::string& warning : answer.warnings())
-      session.Note(absl::StrCat("warning: ", Printable(name), ": ", Printable(warning)));
-    const std::vector<std::string> removed(target.edit.remove().begin(), target.edit.remove().end());
-    std::string files = absl::StrJoin(PathsOf(target), " ");
-    if (!removed.empty()) absl::StrAppend(&files, " (removes ", absl::StrJoin(removed, " "), ")");
-    table.Add({Printable(name), absl::StrCat(answer.release().number()),
-               answer.unchanged() ? "unchanged"
-               : dry_run          ? "would be published"
-                                  : "published",
-               Printable(files)});
-    list.push_back({{"namespace", name},
-                    {"release", answer.release().number()},
-                    {"unchanged", answer.unchanged()},
-                    {"files", PathsOf(target)},
-                    {"removed", removed}});
-  }
-  if (session.json()) return session.PrintJson({{"dry_run", dry_run}, {"namespaces", std::move(list)}});
-  table.Print(session.out());
-}
-
 }  // namespace
 
 int ImportSpringFolder(Session& session, const PublicationArguments& publication, const std::string& folder,
@@ -238,19 +154,11 @@ int ImportSpringFolder(Session& session, const PublicationArguments& publication
   if (absl::Status marked = MarkSecretFiles(secret_patterns, &*read); !marked.ok())
     return session.FailUsage(marked);
   for (const std::string& warning : read->warnings) session.Note("warning: " + Printable(warning));
-  absl::Status status = ConfirmForce(session, publication);
   for (auto& [name, target] : read->namespaces) {
-    if (status.ok() && replace) status = RemoveOtherItems(session, name, &target);
+    const absl::Status status = replace ? RemoveOtherItems(session, name, &target) : absl::OkStatus();
+    if (!status.ok()) return session.Fail(status);
   }
-  if (status.ok()) status = RefuseOldCluster(session.client());
-  PublicationArguments trial = publication;
-  trial.dry_run = true;
-  if (status.ok()) status = PublishNamespaces(session, trial, &*read);
-  if (status.ok()) status = ConfirmErasedItems(session, *read, publication);
-  if (status.ok() && !publication.dry_run) status = PublishNamespaces(session, publication, &*read);
-  if (!status.ok()) return session.Fail(status);
-  PrintFolderImport(session, *read, publication.dry_run);
-  return kExitOk;
+  return PublishImport(session, publication, "FILES", std::move(read->namespaces));
 }
 
 }  // namespace cairn::client
