@@ -6,11 +6,15 @@
 #include <condition_variable>
 #include <mutex>
 #include <random>
+#include <set>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "common/message_text.h"
 
@@ -87,7 +91,7 @@ class Bridge {
 
   Side& OtherThan(const Side& side) { return &side == &old_ ? cairn_ : old_; }
   absl::Duration pulse_ttl() const {
-    return std::clamp(options_.settle / 3, absl::Seconds(4), absl::Seconds(30));
+    return std::clamp(options_.settle / 3, absl::Seconds(4), kLongestPulseTtl);
   }
 
   void Log(const std::string& text) {
@@ -97,13 +101,9 @@ class Bridge {
 
   // The anchors and the pulse prove the right to write.
   absl::Status Start() {
-    const auto named = [](const Side& side, const absl::Status& status) {
-      return absl::Status(status.code(),
-                          absl::StrCat("cannot write to ", side.registry.name(), ": ", status.message()));
-    };
     const Instance pulse = NewPulse(name_, run_id_, "");
     absl::Status status = for_pulse_.BeginPulse(pulse, pulse_ttl());
-    if (!status.ok()) return named(cairn_, status);
+    if (!status.ok()) return cairn_.registry.Failure("write to", status);
     // The old side comes first, because an anchor in cairn makes `cairn doctor` expect a bridge.
     for (Side* side : {&old_, &cairn_}) {
       if (status.ok()) status = CheckIsNotCairn(*side);
@@ -111,7 +111,7 @@ class Bridge {
       const Instance* anchor = FindAnchor(side->listing, name_, side == &cairn_);
       status = side->registry.Register(NewAnchor(name_, move_id_, side->registry, OtherThan(*side).registry,
                                                  anchor == nullptr ? absl::Now() : SinceOf(*anchor)));
-      if (!status.ok()) status = named(*side, status);
+      if (!status.ok()) status = side->registry.Failure("write to", status);
     }
     if (!status.ok()) for_pulse_.EndPulse(pulse).IgnoreError();
     return status;
@@ -136,6 +136,10 @@ class Bridge {
     const bool was_interrupted = !side.read.ok() || (list.ok() && list->server != side.listing.server);
     side.read = list.status();
     if (!list.ok()) return;
+    for (const auto& [service, reason] : list->unseen) {
+      if (!side.listing.unseen.contains(service) && (service.empty() || options_.selection.has(service)))
+        Log(reason);
+    }
     side.listing = *std::move(list);
     const Instance* anchor = FindAnchor(side.listing, name_, &side == &cairn_);
     const absl::Time since = anchor == nullptr ? absl::InfinitePast() : SinceOf(*anchor);
@@ -167,6 +171,8 @@ class Bridge {
     uint64_t seen_version = 0, seen_doubts = 0, seen_source_doubts = 0;
     absl::Time anchor_written_at = SteadyNow();
     bool has_more = true, is_at_rest = false;
+    Listing planned_from, planned_to;
+    std::set<std::string> unfinished;  // the services that have had writes in the last plan
     while (!stop_) {
       std::unique_lock lock(mutex_);
       const bool has_news = changed_.wait_for(lock, std::chrono::milliseconds(500),
@@ -176,6 +182,8 @@ class Bridge {
       has_more = is_at_rest = false;
       if (!source.read.ok() || !target.read.ok()) continue;
       const Listing from = source.listing, to = target.listing;
+      const auto earlier =
+          std::tuple(rules.trusts_source, rules.source_has_anchor, seen_source_doubts, seen_doubts);
       rules.trusts_source = SteadyNow() >= source.trusted_from;
       rules.source_has_anchor = source.trusted_from != absl::InfiniteFuture();
       if (std::exchange(seen_source_doubts, source.doubts) != source.doubts) memory.seen.clear();
@@ -193,7 +201,17 @@ class Bridge {
         if (!status.ok() && !stop_)
           Log(absl::StrCat("cannot register the bridge in ", target.registry.name(), ": ", status.message()));
       }
-      std::vector<Write> writes = PlanWrites(from, to, rules, SteadyNow(), &memory);
+      std::set<std::string> names = std::exchange(unfinished, {});
+      AddChangedServices(std::exchange(planned_from, from), from, &names);
+      AddChangedServices(std::exchange(planned_to, to), to, &names);
+      AddWaitingServices(memory, &names);
+      const bool plans_all = (rules.source_can_list_a_part && !names.empty()) ||
+                             earlier != std::tuple(rules.trusts_source, rules.source_has_anchor,
+                                                   seen_source_doubts, seen_doubts);
+      std::vector<Write> writes =
+          plans_all ? PlanWrites(from, to, rules, SteadyNow(), &memory)
+                    : PlanWrites(PartOf(from, names), PartOf(to, names), rules, SteadyNow(), &memory);
+      for (const Write& write : writes) unfinished.insert(absl::AsciiStrToLower(write.copy.service));
       has_more = writes.size() > kWritesInOnePass;
       // Only a new list can then cause a write.
       is_at_rest = writes.empty() && rules.trusts_source &&
@@ -260,9 +278,10 @@ class Bridge {
 
   // This goes on while cairn is away, because the copies are still listed.
   void RenewCopies() {
-    constexpr absl::Duration kPeriod = absl::Seconds(30);
-    for (absl::Time next = SteadyNow() + kPeriod; Pause(next - SteadyNow(), stop_);
-         next = std::max(next + kPeriod, SteadyNow())) {
+    for (absl::Time last = SteadyNow(); Pause(absl::Milliseconds(100), stop_);) {
+      const absl::Duration period = old_.registry.renewal_period();
+      if (SteadyNow() - last < period) continue;
+      last = std::max(last + period, SteadyNow() - period);
       std::unique_lock lock(mutex_);
       const Listing listing = old_.read.ok() ? old_.listing : Listing();
       lock.unlock();
@@ -282,9 +301,13 @@ class Bridge {
       if (!side->read.ok())
         return absl::StrCat("cannot read ", side->registry.name(), ": ", side->read.message());
     }
-    return absl::StrCat(old_.write_problem,
-                        old_.write_problem.empty() || cairn_.write_problem.empty() ? "" : "; ",
-                        cairn_.write_problem);
+    std::vector<std::string> problems;
+    for (const Side* side : {&old_, &cairn_}) {
+      if (!side->write_problem.empty()) problems.push_back(side->write_problem);
+      const std::vector<std::string> unseen = UnseenIn(side->listing, options_.selection);
+      if (!unseen.empty()) problems.push_back(unseen.front());
+    }
+    return absl::StrJoin(problems, "; ");
   }
 
   void KeepPulse() {

@@ -13,6 +13,9 @@
 
 namespace cairn::client::bridge {
 
+// A bridge that has crashed counts as running for so long. With two scrapes, the alert fires within a minute.
+inline constexpr absl::Duration kLongestPulseTtl = absl::Seconds(12);
+
 struct BridgeOptions {
   Selection selection;
   absl::Duration settle;

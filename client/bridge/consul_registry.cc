@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "client/bridge/consul_entries.h"
 #include "client/bridge/consul_reader.h"
 #include "client/bridge/json_fields.h"
 #include "client/bridge/registry.h"
@@ -23,6 +24,7 @@ class Consul final : public Registry {
       : Registry(std::move(servers), is_cairn), reader_(*servers_, is_cairn, selection) {}
 
   const char* protocol() const override { return "Consul"; }
+  bool has_keys() const override { return true; }
   absl::StatusOr<Listing> Read() override { return NoteTakenNodes(reader_.Read()); }
   void Follow(const std::atomic<bool>& stop,
               const std::function<void(absl::StatusOr<Listing>)>& report) override {
@@ -90,31 +92,23 @@ class Consul final : public Registry {
     return Put("/v1/agent/service/deregister/" + pulse.id, nullptr, /*may_be_gone=*/true);
   }
 
-  bool has_locks() const override { return true; }
-  absl::StatusOr<Locks> HeldLocks(const Locks* among) override {
-    const absl::StatusOr<Fields> sessions = Get("/v1/session/list");
-    if (!sessions.ok()) return sessions.status();
-    std::map<std::string, std::string> nodes;
-    for (const Fields& session : *sessions) nodes[TextIn(session, "ID")] = TextIn(session, "Node");
-    Locks locks;
-    std::vector<std::string> paths;
-    if (among == nullptr) {
-      // A list hides what the token may not read, sessions too. Only the read of one key is refused.
-      paths = {"/v1/kv/cairn-bridge-tests-its-right-to-read", "/v1/kv/?recurse"};
-    } else {
-      for (const auto& [key, node] : *among)
-        paths.push_back("/v1/kv/" + absl::StrReplaceAll(FormEncoded(key), {{"%2F", "/"}}));
+  // Only Consul Enterprise has these. Nothing depends on the answer, so a failure counts as none.
+  std::vector<std::string> OtherNamespaces() override {
+    std::vector<std::string> others;
+    for (const auto& [kind, parameter] :
+         {std::pair("namespace", "ns"), std::pair("partition", "partition")}) {
+      const absl::StatusOr<Fields> listed = Get(absl::StrCat("/v1/", kind, "s"));
+      if (!listed.ok() || !listed->is_array() || listed->size() < 2) continue;
+      const Fields own = Get("/v1/catalog/services").value_or(nullptr);
+      for (const Fields& entry : *listed) {
+        const std::string name = TextIn(entry, "Name");
+        const absl::StatusOr<Fields> services =
+            Get(absl::StrCat("/v1/catalog/services?", parameter, "=", FormEncoded(name)));
+        if (!services.ok() || (*services != own && services->size() > services->count("consul")))
+          others.push_back(absl::StrCat("the ", kind, " ", QuotedInMessage(name)));
+      }
     }
-    for (const std::string& path : paths) {
-      const absl::StatusOr<Answer> answer = servers_->Ask({.path = path, .accepts_not_found = true});
-      if (!answer.ok()) return answer.status();
-      ParseTaking(answer->body, [&](int depth, const Fields& entry) {
-        if (const std::string session = TextIn(entry, "Session"); !session.empty())
-          locks[TextIn(entry, "Key")] = nodes.contains(session) ? nodes[session] : "(hidden)";
-        return depth == 1;
-      });
-    }
-    return locks;
+    return others;
   }
 
  private:
@@ -123,7 +117,7 @@ class Consul final : public Registry {
   absl::StatusOr<Fields> Get(const std::string& path) {
     const absl::StatusOr<Answer> answer = servers_->Ask({.path = path});
     if (!answer.ok()) return answer.status();
-    Fields fields = ParseTaking(answer->body, [](int, const Fields&) { return false; });
+    Fields fields = ParseWhole(answer->body);
     if (fields.is_discarded())
       return absl::InvalidArgumentError(absl::StrCat("the answer to GET ", path, " is no JSON"));
     return fields;
@@ -134,7 +128,7 @@ class Consul final : public Registry {
         ->Ask({.method = "PUT",
                .path = path,
                .body = body.is_null() ? "" : TextOf(body),
-               .accepts_not_found = may_be_gone})
+               .accepts = may_be_gone ? std::vector<unsigned>{404} : std::vector<unsigned>()})
         .status();
   }
 

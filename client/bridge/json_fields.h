@@ -60,6 +60,10 @@ inline Fields ParseTaking(const std::string& text, absl::FunctionRef<bool(int de
       /*allow_exceptions=*/false);
 }
 
+inline Fields ParseWhole(const std::string& text) {
+  return ParseTaking(text, [](int, const Fields&) { return false; });
+}
+
 }  // namespace cairn::client::bridge
 
 #endif  // CAIRN_CLIENT_BRIDGE_JSON_FIELDS_H_

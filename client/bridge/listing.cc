@@ -2,7 +2,9 @@
 
 #include <openssl/evp.h>
 
+#include <algorithm>
 #include <array>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -11,7 +13,6 @@
 #include "common/names/bridge.h"
 
 namespace cairn::client::bridge {
-namespace {
 
 // A weaker hash would let the owner of one service choose an id that collides with another service's copy.
 std::string HashOf(const std::vector<std::string>& parts) {
@@ -22,8 +23,6 @@ std::string HashOf(const std::vector<std::string>& parts) {
   EVP_Digest(text.data(), text.size(), hash.data(), nullptr, EVP_sha256(), nullptr);
   return absl::BytesToHexString(std::string(hash.begin(), hash.begin() + kKeptBytes));
 }
-
-}  // namespace
 
 Instance Completed(Instance instance) {
   if (const auto mark = instance.metadata.find(bridge_names::kMark);
@@ -65,6 +64,29 @@ Listing ListingOf(std::vector<Instance> instances) {
   for (auto& [name, of_service] : by_name)
     listing.services[name] = std::make_shared<const std::vector<Instance>>(std::move(of_service));
   return listing;
+}
+
+void AddChangedServices(const Listing& before, const Listing& after, std::set<std::string>* names) {
+  std::vector<decltype(Listing::services)::value_type> differing;
+  std::ranges::set_symmetric_difference(before.services, after.services, std::back_inserter(differing));
+  for (const auto& [name, instances] : differing) names->insert(name);
+}
+
+Listing PartOf(const Listing& listing, const std::set<std::string>& names) {
+  Listing part;
+  for (const std::string& name : names) {
+    if (const auto found = listing.services.find(name); found != listing.services.end())
+      part.services.insert(*found);
+  }
+  return part;
+}
+
+std::vector<std::string> UnseenIn(const Listing& listing, const Selection& selection) {
+  std::vector<std::string> reasons;
+  for (const auto& [name, reason] : listing.unseen) {
+    if (name.empty() || selection.has(name)) reasons.push_back(reason);
+  }
+  return reasons;
 }
 
 }  // namespace cairn::client::bridge

@@ -15,6 +15,8 @@
 namespace cairn::client::bridge {
 
 inline constexpr char kCopyPrefix[] = "copy-";  // of a copy's id, and of its node
+// No rule of access names this service, node or key. So a right on it is a right on all that has no rule.
+inline constexpr char kProbeName[] = "cairn-bridge-tests-its-right-to-read";
 inline constexpr char kDigestKey[] = "cairn-bridge-digest";
 
 // From best to worst.
@@ -39,8 +41,14 @@ struct Instance {
 
   // Of an original.
   std::string copy_id = {};
-  std::string left_out = {};  // the keys of metadata that the other side would not take
+  std::string left_out = {};       // the keys of metadata that the other side would not take
+  std::string further_ports = {};  // the names of the ports that a copy lacks
+
+  int64_t created = 0;  // of an anchor in Consul's API: the index of its first registration
 };
+
+// It is short, and nobody can find a collision.
+std::string HashOf(const std::vector<std::string>& parts);
 
 // Takes a listed instance. It reads a copy's mark and digest, or computes an original's digest and `copy_id`.
 Instance Completed(Instance instance);
@@ -61,19 +69,28 @@ struct Listing {
   // The names are in lower case, because both protocols ignore case in lookups.
   std::map<std::string, std::shared_ptr<const std::vector<Instance>>> services = {};
   size_t server = 0;  // the position of the URL that has answered
+  // Why the list may lack something, by the service's name. The empty name stands for any service.
+  std::map<std::string, std::string> unseen = {};
+  // Another of Eureka's servers lists a further healthy original of these services.
+  std::set<std::string> more_at_peers = {};
 };
 
 Listing ListingOf(std::vector<Instance> instances);
+// Adds the services whose instances are not the same objects in both lists.
+void AddChangedServices(const Listing& before, const Listing& after, std::set<std::string>* names);
+Listing PartOf(const Listing& listing, const std::set<std::string>& names);
 
 // The options --only and --except, in lower case.
 struct Selection {
   bool has(const std::string& name) const {
     return (only.empty() || only.contains(name)) && !except.contains(name);
   }
-  bool has_all() const { return only.empty() && except.empty(); }
 
   std::set<std::string> only = {}, except = {};
 };
+
+// Returns the reasons why the list may lack something that is selected.
+std::vector<std::string> UnseenIn(const Listing& listing, const Selection& selection);
 
 }  // namespace cairn::client::bridge
 

@@ -1,6 +1,7 @@
 #include "client/bridge/markers.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
@@ -99,6 +100,18 @@ std::vector<const Instance*> LivePulses(const Listing& listing, const std::strin
     return !marker->id.starts_with(bridge_names::kPulse) || !marker->is_healthy();
   });
   return pulses;
+}
+
+absl::Status CheckMoveHasName(const Sides& sides) {
+  std::set<std::string> names;
+  for (const Listing* listing : {&sides.in_old, &sides.in_cairn}) {
+    listing->ForEach([&names](const Instance& instance) {
+      if (!instance.is_original()) names.insert(MessageText(instance.mark));
+    });
+  }
+  if (names.empty() || names.contains(sides.bridge)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "no move has the name ", sides.bridge, ": pass --name with one of ", absl::StrJoin(names, ", ")));
 }
 
 absl::Status CheckSidesBelongTogether(const Sides& sides) {

@@ -39,6 +39,8 @@ std::vector<const Instance*> LivePulses(const Listing& listing, const std::strin
 
 // FAILED_PRECONDITION: the anchors show that the sides are equal, swapped, or belong to another move.
 absl::Status CheckSidesBelongTogether(const Sides& sides);
+// FAILED_PRECONDITION: the sides have moves, but none with this name.
+absl::Status CheckMoveHasName(const Sides& sides);
 
 }  // namespace cairn::client::bridge
 

@@ -97,7 +97,8 @@ class Planner {
     std::map<std::string, Memory::Missing> all_missing;
     for (const auto& [id, copy] : copies_) {
       const auto known = memory_.missing.find(copy->id);
-      Memory::Missing missing = known == memory_.missing.end() ? Memory::Missing{now_} : known->second;
+      Memory::Missing missing =
+          known == memory_.missing.end() ? Memory::Missing{now_, copy->service} : known->second;
       missing.is_of_mass_loss = missing.is_of_mass_loss || is_mass_loss;
       if (rules_.trusts_source || rules_.source_has_anchor) all_missing.emplace(id, missing);
       const bool is_doubtful =
@@ -138,6 +139,13 @@ class Planner {
 std::vector<Write> PlanWrites(const Listing& source, const Listing& target, const Rules& rules,
                               absl::Time now, Memory* memory) {
   return Planner(rules, now, *memory).Plan(source, target);
+}
+
+void AddWaitingServices(const Memory& memory, std::set<std::string>* names) {
+  for (const auto& [id, done] : memory.recent) names->insert(absl::AsciiStrToLower(done.write.copy.service));
+  for (const auto& [id, refusal] : memory.refused)
+    names->insert(absl::AsciiStrToLower(refusal.write.copy.service));
+  for (const auto& [id, missing] : memory.missing) names->insert(absl::AsciiStrToLower(missing.service));
 }
 
 bool RecordWrite(Write write, const absl::Status& outcome, absl::Time now, Memory* memory) {

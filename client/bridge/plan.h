@@ -53,6 +53,7 @@ struct Memory {
   };
   struct Missing {
     absl::Time since;
+    std::string service;
     bool is_of_mass_loss = false;  // It stays so when the others of that loss are resolved.
   };
   std::map<std::string, Done> recent;  // The target's list may not show these yet.
@@ -65,6 +66,10 @@ struct Memory {
 // Returns the writes that make the target's copies match the source's originals, the most urgent first.
 std::vector<Write> PlanWrites(const Listing& source, const Listing& target, const Rules& rules,
                               absl::Time now, Memory* memory);
+
+// Adds the services that can need a write as time passes, although neither list has changed. A plan may
+// leave out all other services that have not changed, unless the source can list a part.
+void AddWaitingServices(const Memory& memory, std::set<std::string>* names);
 
 // Notes the outcome of a write. UNAVAILABLE means that the target has not judged it. Returns true for a
 // refusal that is news.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <future>
 #include <mutex>
 #include <thread>
@@ -17,7 +18,9 @@
 #include "boost/asio/co_spawn.hpp"
 #include "boost/asio/post.hpp"
 #include "boost/asio/use_future.hpp"
+#include "client/bridge/pacer.h"
 #include "client/credential_files.h"
+#include "common/compression.h"
 #include "common/http/client_tls.h"
 #include "common/http/login_files.h"
 #include "common/http/request_thread.h"
@@ -30,53 +33,62 @@ namespace {
 
 constexpr absl::Duration kConnectLimit = absl::Seconds(3), kTlsFilesAge = absl::Seconds(30);
 constexpr std::chrono::milliseconds kStopLatency(100);
-constexpr std::chrono::seconds kLongestIdleTime(300);
+constexpr std::chrono::seconds kLongestIdleTime(300), kLongestWaitAtLimit(30);
 
 using TlsContext = ServerLinks::Tls;
 
-absl::Status JudgeAnswer(const Request& request, const HttpAnswer& answer) {
-  const bool is_read = std::string_view(request.method) == "GET";
-  const auto leader = answer.headers.find("x-consul-knownleader");
-  if (is_read && (answer.headers.contains("x-cairn-stale-ms") ||
-                  (leader != answer.headers.end() && leader->second == "false")))
-    return absl::UnavailableError("it has no leader, so its list may be old");
-  if (answer.passes() || (answer.status == 404 && request.accepts_not_found)) return absl::OkStatus();
-  constexpr size_t kShownBytes = 200;
-  std::string shown(absl::StripAsciiWhitespace(answer.body.substr(0, kShownBytes)));
-  if (shown.starts_with('<')) shown.clear();  // A page of HTML would only hide the status.
-  const std::string text = absl::StrCat("HTTP ", answer.status, " for ", request.method, " ", request.path,
-                                        shown.empty() ? "" : ": ", MessageText(shown));
-  if (answer.status == 401 || answer.status == 403) return absl::PermissionDeniedError(text);
-  if (answer.status < 500 && answer.status != 429 && answer.status != 408)
-    return absl::InvalidArgumentError(text);
-  // Consul answers 500 to a registration that it finds invalid, and also while it has no leader.
-  const bool may_be_refusal = answer.status == 500 && !is_read && !absl::StrContains(answer.body, "leader");
-  return may_be_refusal ? absl::InternalError(text) : absl::UnavailableError(text);
+// Of several servers' failures, the one with the highest rank gives the code and the cause. A server that
+// may serve the request later counts more than one that refuses it.
+int RankOfFailure(const absl::Status& status) {
+  const Cause cause = CauseOf(status);
+  return cause == Cause::kRateLimit     ? 3
+         : cause == Cause::kUnreachable ? 0
+         : absl::IsUnavailable(status)  ? 2
+                                        : 1;
+}
+
+// Netflix's own Eureka compresses every list, whatever the request accepts.
+absl::Status Uncompress(HttpAnswer* answer) {
+  constexpr size_t kMostPlainBytes = size_t{256} << 20;
+  const auto encoding = answer->headers.find("content-encoding");
+  if (encoding == answer->headers.end() || answer->body.empty() ||
+      !absl::EqualsIgnoreCase(encoding->second, "gzip"))
+    return absl::OkStatus();
+  const GunzipResult result = Gunzip(std::exchange(answer->body, {}), kMostPlainBytes, &answer->body);
+  if (result == GunzipResult::kOk) return absl::OkStatus();
+  return absl::UnavailableError(result == GunzipResult::kTooLarge ? "its answer has more than 256 MiB"
+                                                                  : "its answer is broken gzip");
 }
 
 class HttpServers final : public Servers {
  public:
   HttpServers(ServerOptions options, std::vector<server::CheckUrl> urls, const std::atomic<bool>& stop)
-      : options_(std::move(options)), urls_(std::move(urls)), stop_(stop) {}
+      : options_(std::move(options)), urls_(std::move(urls)), stop_(stop) {
+    for (const server::CheckUrl& url : urls_)
+      links_.emplace_back(thread_.executor(), thread_.names(), std::vector{url}, kLongestIdleTime);
+  }
   ~HttpServers() override {
-    boost::asio::post(thread_.executor(), boost::asio::use_future([this] { links_.CloseIdle(); })).wait();
+    const auto close_all = [this] {
+      for (ServerLinks& links : links_) links.CloseIdle();
+    };
+    boost::asio::post(thread_.executor(), boost::asio::use_future(close_all)).wait();
   }
 
   absl::StatusOr<Answer> Ask(const Request& request) override {
-    std::vector<std::string> problems;
-    const size_t first = current_;
-    for (size_t tried = 0; tried < urls_.size(); ++tried) {
-      size_t server = (first + tried) % urls_.size();
-      absl::StatusOr<HttpAnswer> answer = AskServer(server, request);
-      const absl::Status status = answer.ok() ? JudgeAnswer(request, *answer) : answer.status();
-      if (status.ok())
-        return Answer{answer->status, std::move(answer->body), std::move(answer->headers), server};
-      problems.push_back(absl::StrCat(urls_[server].ToString(), ": ", status.message()));
-      if (!absl::IsUnavailable(status)) return absl::Status(status.code(), problems.back());
-      current_.compare_exchange_strong(server, (server + 1) % urls_.size());
+    // Consul has one limit for reads, and one for writes.
+    Pacer& pacer = std::string_view(request.method) == "GET" ? reads_ : writes_;
+    const Pacer::Clock::time_point end = Pacer::Clock::now() + kLongestWaitAtLimit;
+    while (true) {
+      const Pacer::Clock::time_point now = Pacer::Clock::now();
+      Pause(absl::FromChrono(pacer.Reserve(now) - now), stop_);
+      absl::StatusOr<Answer> answer = AskInTurn(request);
+      if (CauseOf(answer.status()) != Cause::kRateLimit) return answer;
+      pacer.SlowDown(now, Pacer::Clock::now());
+      if (stop_ || Pacer::Clock::now() >= end) return answer;
     }
-    return absl::UnavailableError(absl::StrJoin(problems, "; "));
   }
+
+  bool has_met_rate_limit() const override { return reads_.has_met_limit(); }
 
   std::vector<std::string> addresses() const override {
     std::vector<std::string> addresses;
@@ -123,6 +135,23 @@ class HttpServers final : public Servers {
     return std::make_shared<boost::asio::ssl::context>(*std::move(context));
   }
 
+  absl::StatusOr<Answer> AskInTurn(const Request& request) {
+    std::vector<std::string> problems;
+    absl::Status chief;
+    size_t first = request.server.value_or(current_);
+    for (size_t tried = 0; tried < (request.server.has_value() ? 1 : urls_.size()); ++tried) {
+      const size_t server = (first + tried) % urls_.size();
+      absl::StatusOr<HttpAnswer> answer = AskServer(server, request);
+      if (answer.ok()) {
+        if (tried > 0) current_.compare_exchange_strong(first, server);
+        return Answer{answer->status, std::move(answer->body), std::move(answer->headers), server};
+      }
+      problems.push_back(absl::StrCat(urls_[server].ToString(), ": ", answer.status().message()));
+      if (chief.ok() || RankOfFailure(answer.status()) > RankOfFailure(chief)) chief = answer.status();
+    }
+    return WithCause({chief.code(), absl::StrJoin(problems, "; ")}, CauseOf(chief));
+  }
+
   absl::StatusOr<HttpAnswer> AskServer(size_t server, const Request& request) {
     const server::CheckUrl& url = urls_[server];
     const absl::StatusOr<std::string> login = LoginFor(url);
@@ -130,39 +159,47 @@ class HttpServers final : public Servers {
     const absl::StatusOr<TlsContext> tls = url.tls ? Tls() : TlsContext();
     if (!tls.ok()) return tls.status();
     // A cancellation may come after the answer, so it shares the call.
-    const auto call = std::make_shared<ServerCall>(
-        ServerCall{.method = request.method,
-                   .target = url.path + request.path,
-                   .headers = absl::StrCat("User-Agent: cairn-bridge\r\nAccept: application/json\r\n", *login,
-                                           request.body.empty() ? "" : "Content-Type: application/json\r\n"),
-                   .body = request.body,
-                   .time_limit = request.time_limit,
-                   .connect_limit = kConnectLimit});
+    const auto call = std::make_shared<ServerCall>(ServerCall{
+        .method = request.method,
+        .target = url.path + request.path,
+        .headers = absl::StrCat("User-Agent: cairn-bridge\r\nAccept: application/json\r\n", *login,
+                                options_.product == Product::kEureka ? "Accept-Encoding: gzip\r\n" : "",
+                                request.body.empty() ? "" : "Content-Type: application/json\r\n"),
+        .body = request.body,
+        .time_limit = request.time_limit,
+        .connect_limit = kConnectLimit});
     const std::future<void> ended =
         boost::asio::co_spawn(thread_.executor(), Send(server, *call, *tls), boost::asio::use_future);
     while (ended.wait_for(kStopLatency) != std::future_status::ready) {
       if (stop_) boost::asio::post(thread_.executor(), [call] { call->Cancel(); });
     }
-    if (call->answer.status == 0) return absl::UnavailableError(call->problem);
+    if (absl::Status plain = Uncompress(&call->answer); !plain.ok()) return plain;
+    // An accepted status can still come from a server without a leader.
+    const unsigned status = call->answer.status;
+    if (std::ranges::count(request.accepts, status) > 0) call->answer.status = 200;
+    if (absl::Status verdict = JudgeCall(options_.product, *call, request.path); !verdict.ok())
+      return verdict;
+    call->answer.status = status;
     return std::move(call->answer);
   }
 
   boost::asio::awaitable<void> Send(size_t server, ServerCall& call, TlsContext tls) {
-    links_.Use(server);
-    co_await links_.Send(server, call, tls);
+    ServerLinks& links = links_[server];
+    co_await links.Send(0, call, tls);
     // A firewall that has dropped this connection has probably dropped the others too.
-    if (call.answer.status == 0) links_.CloseIdle();
+    if (call.answer.status == 0) links.CloseIdle();
     // All requests of the bridge can be repeated.
-    if (call.met_closed_link) co_await links_.Send(server, call, tls);
+    if (call.met_closed_link) co_await links.Send(0, call, tls);
   }
 
   const ServerOptions options_;
   const std::vector<server::CheckUrl> urls_;
   const std::atomic<bool>& stop_;
   std::atomic<size_t> current_ = 0;
+  Pacer reads_, writes_;
   RequestThread thread_;
-  ServerLinks links_{thread_.executor(), thread_.names(), urls_, kLongestIdleTime};  // used on that thread
-  std::mutex mutex_;                                                                 // for the rest
+  std::deque<ServerLinks> links_;  // one for each URL; used on that thread
+  std::mutex mutex_;               // for the rest
   TlsContext tls_;
   absl::Time tls_read_at_ = absl::InfinitePast();
 };

@@ -66,6 +66,7 @@ boost::asio::awaitable<void> ServerLinks::Send(size_t server, ServerCall& call, 
     link = std::make_unique<Link>(*this, std::move(tls), call.connect_limit.value_or(call.time_limit));
   call.connection = &link->connection;
   call.answer = {};
+  call.failed_at.reset();
   call.was_sent = call.is_cancelled = false;
   bool is_open = was_idle;
   if (!is_open) is_open = co_await Connect(*link, url);
@@ -82,6 +83,7 @@ boost::asio::awaitable<void> ServerLinks::Send(size_t server, ServerCall& call, 
   call.met_closed_link = call.answer.status == 0 && was_idle && !link->connection.is_late();
   if (call.answer.status == 0) {
     call.problem = link->connection.Problem();
+    call.failed_at = link->connection.failure().step;
     co_return;
   }
   const auto closes = call.answer.headers.find("connection");

@@ -32,6 +32,7 @@ struct ServerCall {
   HttpAnswer answer = {};  // Its status is 0 after a failure.
   std::string problem = {};
   boost::asio::ip::address local_address = {};
+  std::optional<ClientConnection::Step> failed_at = std::nullopt;
   bool was_sent = false;         // at least in part
   bool met_closed_link = false;  // A kept connection has failed within the time limit.
   bool is_cancelled = false;

@@ -7,6 +7,7 @@ import types
 
 import pytest
 
+from . import prometheus
 from .auth import AuthCluster, ask_http
 from .cluster import Member, free_port
 from .consul import CONSUL_VERSION, ConsulApi, conda_program, real_consul
@@ -30,8 +31,8 @@ SPRING_ON_LOOPBACK = [
 class Side:
     """An instance is known by its service and address. `server` is the process of the first endpoint."""
 
-    def __init__(self, endpoints, server):
-        self.endpoints, self.server = endpoints, server
+    def __init__(self, endpoints, server, headers=None):
+        self.endpoints, self.server, self.headers = endpoints, server, headers
 
     def listed(self, service):
         """Returns for example ["10.0.0.1", "copy of 10.0.0.2, down"]."""
@@ -56,12 +57,15 @@ class ConsulSide(Side):
         return ",".join(f"http://{endpoint}" for endpoint in self.endpoints)
 
     def api(self, member=0, headers=None):
-        return ConsulApi(self.endpoints[member], headers=headers)
+        return ConsulApi(self.endpoints[member], headers=headers or self.headers)
 
     def put(self, service, address, up=True, meta=None):
+        """With `up` None, the instance has no check."""
         check = {"CheckID": service, "Name": "up", "ServiceID": service, "Status": "passing" if up else "critical"}
         fields = {"Service": service, "Port": 80, "Meta": meta or {}, "Tags": ["blue"]}
-        body = {"Node": f"host-{address}", "Address": address, "Service": fields, "Check": check}
+        body = {"Node": f"host-{address}", "Address": address, "Service": fields}
+        if up is not None:
+            body["Check"] = check
         self.api().put("catalog/register", body)
 
     def drop(self, service, address):
@@ -130,17 +134,18 @@ def skip_without_real_registry(protocol):
 
 
 @contextlib.contextmanager
-def real_eureka(folder, has_cache):
-    java, port = build_java(EUREKA_SERVER, find_build_directory()), free_port()
+def real_eureka(folder, has_cache, *more_options, port=None, peer=None):
+    """`peer` is the endpoint to which it replicates."""
+    java, port = build_java(EUREKA_SERVER, find_build_directory()), port or free_port()
     url = f"http://127.0.0.1:{port}/eureka/"
     options = [f"--server.port={port}", *SPRING_ON_LOOPBACK, "--eureka.client.register-with-eureka=false"]
-    # The server is its own only peer, so it replicates nothing.
-    options += [f"--eureka.client.service-url.defaultZone={url}", f"--eureka.server.my-url={url}"]
+    peers = f"{url},http://{peer}/eureka/" if peer else url
+    options += [f"--eureka.client.service-url.defaultZone={peers}", f"--eureka.server.my-url={url}", *more_options]
     options += ["--eureka.client.fetch-registry=false", f"--eureka.server.use-read-only-response-cache={has_cache}"]
-    server = Member("eureka", [*java, "reference.EurekaServer", *options], port, folder / "eureka.log")
+    server = Member("eureka", [*java, "reference.EurekaServer", *options], port, folder / f"eureka{port}.log")
     server.start()
     try:
-        wait_until(lambda: ask_http(server.endpoint, "GET", "/eureka/apps")[0] == 200, SECONDS, "Eureka", every=0.2)
+        wait_until(lambda: ask_http(server.endpoint, "GET", "/eureka/apps")[0] < 500, SECONDS, "Eureka", every=0.2)
         yield EurekaSide([server.endpoint], server)
     finally:
         server.kill()
@@ -177,7 +182,7 @@ class Move:
         return self.cairn("migrate", command, *self.options, *options, code=code)
 
     def status(self):
-        return self.cairn.json("migrate", "status", *self.options)
+        return self.cairn.json("migrate", "status", *self.options, code=None)
 
     def start_bridge(self, *options, settle="3s"):
         command = [*self.cairn.command, "migrate", "bridge", *self.options, "--settle", settle, *options]
@@ -190,6 +195,10 @@ class Move:
     def findings(self):
         report = self.cairn.json("doctor", code=None)
         return [finding["text"] for finding in report["findings"] if finding["check"] == "bridge"]
+
+    def bridge_states(self):
+        series = prometheus.parse(ask_http(self.cluster.endpoints[0], "GET", "/metrics")[2])["cairn_bridges"]
+        return {dict(labels)["state"]: value for labels, value in series.items() if value}
 
     def __enter__(self):
         return self

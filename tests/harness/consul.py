@@ -92,7 +92,7 @@ def conda_program(name, version):
 
 
 @contextlib.contextmanager
-def real_consul(program, folder):
+def real_consul(program, folder, headers=None, **more_settings):
     """One server with default limits and times. Its node has the name that cairn gives to a caller on loopback."""
     port = free_port()
     closed = dict.fromkeys(("dns", "serf_wan", "grpc"), -1)
@@ -105,16 +105,17 @@ def real_consul(program, folder):
         "disable_update_check": True,
         "disable_coordinates": True,
         "ports": {"http": port, "server": free_port(), "serf_lan": free_port(), **closed},
+        **more_settings,
     }
     file = folder / "consul.json"
     file.write_text(json.dumps(settings))
     server = Member("consul", [str(program), "agent", f"-config-file={file}"], port, folder / "consul.log")
     server.start()
     try:
-        api = ConsulApi(server.endpoint)
+        api = ConsulApi(server.endpoint, headers=headers)
         # The agent has synchronised once when its node has metadata.
         wait_until(lambda: api.get("catalog/nodes")[0]["Meta"], WAIT_SECONDS, "Consul", every=0.2)
-        api.server = server
+        api.server, api.settings = server, settings
         yield api
     finally:
         server.kill()

@@ -75,6 +75,8 @@ CASES = {
     "CairnRolloutWaits": values('cairn_troubles{kind="rollout-waiting",name="a/b/c"}', "0x16 1 1 0x12", "1x30"),
     "CairnDraftWaits": values('cairn_troubles{kind="draft-waiting",name="a/b/c"}', "0x14 1x15", "1x30"),
     "CairnReceiverBehind": values('cairn_receiver_behind_seconds{receiver="chat"}', "0x18 30 0x11", "0+60x30"),
+    "CairnBridgeStopped": values('cairn_bridges{state="stopped"}', "0x19 1 0x10", "0x18 1x12"),
+    "CairnBridgeFailing": values('cairn_bridges{state="failing"}', "0x19 1 0x10", "1x30"),
     "CairnProtectionOverridden": values("cairn_config_last_emergency_timestamp_seconds", "1x30", "0x15 900x15"),
     "CairnSecretKeyMissing": values("cairn_config_secret_keys_missing", "0x18 1 0x11", "1x30"),
     "CairnReleaseRejected": values('cairn_config_clients{state="rejecting"}', "0x18 3 0x11", "3x30"),

@@ -8,6 +8,7 @@
 #include "client/bridge/bridge.h"
 #include "client/cli/migrate/bridge_arguments.h"
 #include "client/cli/migrate/commands.h"
+#include "client/cli/migrate/move_progress.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/stop_signals.h"
 #include "client/terminal/table.h"
@@ -41,6 +42,7 @@ absl::Status ReviewListsOfBridge(Session& session, const bridge::Sides& sides,
     if (!sides.in_old.services.contains(name) && !sides.in_cairn.services.contains(name))
       session.Note(absl::StrCat("--only names ", Quoted(name), ", which neither side has yet"));
   }
+  for (const std::string& text : WhatDoesNotCross(sides, selection)) session.Note(text);
   if (originals <= kMostInstances) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("the two sides have ", originals, " instances together, and a bridge takes ",
@@ -49,12 +51,15 @@ absl::Status ReviewListsOfBridge(Session& session, const bridge::Sides& sides,
 
 // A restart must never wait for a person, so only the first start needs the option.
 absl::Status ReviewLocks(Session& session, const bridge::Sides& sides, const BridgeRunArguments& arguments) {
-  if (!sides.old.has_locks()) return absl::OkStatus();
+  if (!sides.old.has_keys() || arguments.no_keys) return absl::OkStatus();
   session.Note(
-      "keys, sessions and locks are not bridged. All programs that share a lock must move together, or the "
+      "sessions and locks are not bridged, and cairn migrate keys copies the keys. All programs that share a "
+      "lock must move together, or the "
       "lock can have a holder on each side");
   if (!bridge::MoveIdOf(sides).empty()) return absl::OkStatus();
-  const absl::StatusOr<bridge::Locks> locks = sides.old.HeldLocks(nullptr);
+  const absl::StatusOr<bridge::Keys> keys = bridge::ReadKeys(sides.old, arguments.keys);
+  const absl::StatusOr<bridge::Locks> locks =
+      keys.ok() ? absl::StatusOr<bridge::Locks>(bridge::LocksAmong(sides.old, *keys)) : keys.status();
   if (locks.ok() && locks->empty()) return absl::OkStatus();
   if (locks.ok()) {
     constexpr size_t kNamed = 50;
@@ -119,7 +124,12 @@ int RunBridgeCommand(Session& session, const BridgeRunArguments& arguments) {
   absl::Status status = ReadBothSides(&sides);
   if (status.ok()) status = ReviewListsOfBridge(session, sides, options.selection);
   if (status.ok()) status = ReviewLocks(session, sides, arguments);
-  if (status.ok() && arguments.dry_run) PrintBridgeDryRun(session, sides, options);
+  if (status.ok() && arguments.dry_run) {
+    for (const bridge::Listing* listing : {&sides.in_old, &sides.in_cairn}) {
+      for (const std::string& reason : bridge::UnseenIn(*listing, options.selection)) session.Note(reason);
+    }
+    PrintBridgeDryRun(session, sides, options);
+  }
   if (status.ok() && !arguments.dry_run)
     status = bridge::RunBridge(std::move(sides), *ends->cairn_for_pulse, options, stop);
   return status.ok() || stop ? kExitOk : FailBridge(session, ends->sides(), status);

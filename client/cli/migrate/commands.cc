@@ -10,7 +10,9 @@ void AddMigrateCommands(CLI::App& app, Action* action) {
       "  cairn migrate bridge --consul http://consul:8500 --dry-run");
   AddCompareCommand(*migrate, action);
   AddBridgeCommand(*migrate, action);
-  AddProgressCommands(*migrate, action);
+  AddMoveKeysCommand(*migrate, action);
+  AddMoveStatusCommand(*migrate, action);
+  AddFinishCommand(*migrate, action);
 }
 
 }  // namespace cairn::client

@@ -12,7 +12,9 @@ void AddMigrateCommands(CLI::App& app, Action* action);
 // Its parts.
 void AddCompareCommand(CLI::App& migrate, Action* action);
 void AddBridgeCommand(CLI::App& migrate, Action* action);
-void AddProgressCommands(CLI::App& migrate, Action* action);  // status, finish
+void AddMoveKeysCommand(CLI::App& migrate, Action* action);
+void AddMoveStatusCommand(CLI::App& migrate, Action* action);
+void AddFinishCommand(CLI::App& migrate, Action* action);
 
 }  // namespace cairn::client
 

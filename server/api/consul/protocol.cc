@@ -81,8 +81,7 @@ class ConsulApi final : public Api {
   void AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done) override {
     Kernel& kernel = context_.kernel;
     AddProxyFinding(catalog_->unknown_proxies().Recent(kernel.loop().Now()), out);
-    // A member that is behind would name what others have long removed.
-    if (!context_.registry.ready() || kernel.StateAgeBound() >= kConsulMaxAge) return done();
+    if (!IsCurrent()) return done();
     const Visible visible = kernel.VisibleTo(caller, internal::SERVICE_READ).Untracked();
     AddServiceFindings(context_.registry, visible, out);
     AddBridgeFindings(context_.registry, visible, out);
@@ -92,6 +91,7 @@ class ConsulApi final : public Api {
   }
 
   void AddMetrics(MetricFamilies* out) const override {
+    AddBridgeMetrics(IsCurrent() ? &context_.registry : nullptr, out);
     const ConsulStoreStats stats = store_->stats();
     out->Counter(
         "cairn_consul_changes_total",
@@ -110,6 +110,11 @@ class ConsulApi final : public Api {
   }
 
  private:
+  // A member that is behind would name what others have long removed.
+  bool IsCurrent() const {
+    return context_.registry.ready() && context_.kernel.StateAgeBound() < kConsulMaxAge;
+  }
+
   const ApiContext& context_;
   const std::shared_ptr<ConsulDoor> catalog_;
   const std::shared_ptr<ConsulStore> store_;

@@ -63,6 +63,12 @@ def test_a_missing_right_stops_the_start_and_a_refused_instance_holds_up_no_othe
     move.cairn = Cairn(*move.cairn.command, "--token-file", token)
     assert "cannot write to cairn" in move.run("bridge", code=1)
     assert not move.old.services()
+    add_user(root, "narrow")
+    grant(root, "narrow", "service write", "default", "web")
+    narrow = Cairn(move.cairn.command[0], CAIRN_USER="narrow", CAIRN_PASSWORD=password_of("narrow"))
+    assert "may not read all services" in narrow("migrate", "finish", *move.options, code=1)
+    assert "HTTP 403" in narrow("migrate", "status", *move.options, "--only", "db", code=1)
+    narrow("migrate", "status", *move.options, "--only", "web")
 
     grant(root, "bridge", "service write", "consul-nodes", prefix=True)
     for service in ("cairn-bridge", "web"):
@@ -147,6 +153,7 @@ def test_a_token_that_sees_only_a_part_is_noticed(move):
         threading.Thread(target=mock.serve_forever, daemon=True).start()
         command = ["migrate", "bridge", "--consul", f"127.0.0.1:{mock.server_port}"]
         assert "may not read all services" in move.cairn(*command, code=1)
+        assert "may not read all services" in move.cairn(*command, "--except", "db", code=1)
         assert 'may not read the nodes of the service "db"' in move.cairn(*command, "--only", "db", code=1)
         assert "cannot list the locks" in move.cairn(*command, "--only", "web", code=1)
         move.cairn(*command, "--only", "web", "--dry-run")

@@ -56,6 +56,7 @@ def test_an_empty_list_removes_nothing(move):
     move.new.await_list("web", *before)
     move.old.server.kill()
     wait_until(lambda: "cannot read" in move.findings()[0], SECONDS, "doctor's finding", every=0.2)
+    assert move.bridge_states() == {"failing": 1}
     for folder in (move.folder / "consul", move.old.server.log_path.with_suffix("")):
         shutil.rmtree(folder, ignore_errors=True)
     move.old.server.start()
@@ -78,16 +79,20 @@ def test_copies_outlive_the_bridge_and_doctor_notices(move):
     move.old.await_list("web", "copy of 10.0.1.1")
     first.kill()
     wait_until(lambda: move.status()["bridges"] == 1, SECONDS, "the first pulse to end", every=0.2)
-    assert not move.findings()
+    assert not move.findings() and move.bridge_states() == {"running": 1}
     assert "still runs" in move.run("finish", "--force", code=1)
     second.kill()
     wait_until(lambda: "has stopped" in move.findings()[0], SECONDS, "doctor's finding", every=0.2)
     assert (move.new.listed("db"), move.old.listed("web")) == (["copy of 10.0.0.1"], ["copy of 10.0.1.1"])
+    assert "no longer follow their originals" in move.run("status", code=3)
+    assert move.bridge_states() == {"stopped": 1}
 
-    assert "healthy instances of db" in move.run("finish", code=1)
+    refusal = move.run("finish", code=1)
+    assert "healthy instances of db" in refusal and "--force" not in refusal
     assert "only cairn has healthy instances of web" in move.run("finish", "--back", code=1)
     move.run("finish", "--except", "db")
     assert (move.old.services(), move.new.listed("db"), move.findings()) == ({"db"}, [], [])
+    assert "No bridge runs" in move.run("status") and not move.bridge_states()
 
 
 def test_finish_can_go_on_without_the_old_registry(move):
@@ -143,6 +148,7 @@ def test_odd_instances_and_a_maintenance_of_the_bridges_host(move):
     move.old.await_list("web", "copy of 10.0.1.1")
     # The bridge could not read such a copy back, and would write it for ever.
     assert "a//b" not in move.old.services()
+    assert 'cannot read the service "a//b" in cairn' in move.run("status", code=3)
     move.new.api().put("agent/maintenance?enable=true")
     assert move.status()["bridges"] == 1 and not [text for text in move.findings() if "has stopped" in text]
     assert "no move has the name typo" in move.run("finish", "--name", "typo", "--force", code=1)
@@ -175,6 +181,19 @@ def test_a_failed_node_fails_its_copies_and_an_empty_node_goes(move):
 
 
 @only_consul
+def test_an_instance_without_a_check_crosses_and_so_does_a_change_in_place(move):
+    move.start_bridge()
+    for source, target, service in ((move.old, move.new, "db"), (move.new, move.old, "web")):
+        for count in (1, 2):
+            source.put(service, f"10.0.0.{count}", up=None)
+            target.await_list(service, *(f"copy of 10.0.0.{each + 1}" for each in range(count)))
+        source.drop(service, "10.0.0.2")
+        target.await_list(service, "copy of 10.0.0.1")
+        source.put(service, "10.0.0.1", up=None, meta={"rack": "7"})
+        wait_until(lambda at=target, of=service: at.instances(of)[0]["meta"]["rack"] == "7", SECONDS, "the metadata")
+
+
+@only_consul
 def test_held_locks_need_a_decision_and_two_holders_are_reported(move):
     old, new = move.old.api(), move.new.api()
     old.put("kv/free", "1")
@@ -186,6 +205,7 @@ def test_held_locks_need_a_decision_and_two_holders_are_reported(move):
     move.start_bridge()  # A restart needs no new decision.
     session = new.session(TTL="600s")
     assert new.acquire("jobs/other", session)
+    move.run("keys")
     move.run("status")
     assert new.acquire("jobs/nightly", session)
     assert "jobs/nightly has two holders" in move.run("status", code=3)
@@ -194,6 +214,10 @@ def test_held_locks_need_a_decision_and_two_holders_are_reported(move):
 @pytest.mark.parametrize("way", ["there", "back"])
 def test_the_page_leads_through_a_move(move, cli, way):
     sections = {"there": ["Services from Consul or Eureka"], "back": ["Services from Consul or Eureka", "The way back"]}
+    if move.protocol == "consul":
+        sections["there"] += ["From keys to a configuration"]
+        for key, value in {"application/region": "eu", "web/db/pool": "5", "web,prod/db/pool": "20"}.items():
+            move.old.api().put(f"kv/config/{key}", value)
     page = (SOURCE_ROOT / "docs/protocols/migration.md").read_text()
     steps = read_steps(page, ("m1", "m2", "m3", "consul", "eureka"))
     steps = [step for step in steps if step.section in sections[way] and step.machine in (None, move.protocol)]
@@ -223,6 +247,9 @@ def test_the_page_leads_through_a_move(move, cli, way):
                 left.drop(service, addresses[service])
                 left.await_list(service, f"copy of {addresses[service]}")
                 wait_until(lambda side=joined, name=service: addresses[name] in side.listed(name), SECONDS, service)
+            case "directive", ["set", key, "to", value, "in", "Consul"]:
+                if move.protocol == "consul":
+                    move.old.api().put(f"kv/{key}", value)
             case "directive", ["stop", "the", "bridge"]:
                 assert move.bridges[0].terminate() == 0
             case "run", [first, *_] if first.startswith("MOVE="):
@@ -233,7 +260,8 @@ def test_the_page_leads_through_a_move(move, cli, way):
                 move.new.await_list("db", "copy of 10.0.0.5")
             case _:
                 ended = subprocess.run([*shell, prelude + step.text], capture_output=True, text=True, check=False)
-                assert ended.returncode == 0 and contains(ended.stdout, step.expected), (step.line, ended)
+                code = 3 if any(line.startswith("Keys changed") for line in step.expected) else 0
+                assert ended.returncode == code and contains(ended.stdout, step.expected), (step.line, ended)
     full, empty = (move.new, move.old) if way == "there" else (move.old, move.new)
     assert (full.services(), empty.services()) == ({"db", "web"}, set())
     assert full.listed("web") == ["10.0.0.6"]

@@ -286,6 +286,20 @@ groups:
         annotations:
           summary: 'The receiver {{ $labels.receiver }} lacks the events of the last {{ $value | humanizeDuration }}. Run cairn doctor.'
           runbook_url: '{{ range query "cairn:runbooks" }}{{ .Labels.url }}/{{ end }}docs/guides/alerts.md#a-receiver-is-behind'
+      - alert: CairnBridgeStopped
+        expr: max by (job) (cairn_bridges{job=~".*cairn.*",state="stopped"}) > 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "No bridge runs for a move into {{ $labels.job }}, so callers can get dead addresses."
+          runbook_url: '{{ range query "cairn:runbooks" }}{{ .Labels.url }}/{{ end }}docs/reference/bridge.md#when-the-bridge-stops-or-fails'
+      - alert: CairnBridgeFailing
+        expr: max by (job) (cairn_bridges{job=~".*cairn.*",state="failing"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The bridge of a move into {{ $labels.job }} cannot copy everything. Run cairn doctor."
+          runbook_url: '{{ range query "cairn:runbooks" }}{{ .Labels.url }}/{{ end }}docs/reference/bridge.md#when-the-bridge-stops-or-fails'
       - alert: CairnProtectionOverridden
         expr: time() - max by (job) (cairn_config_last_emergency_timestamp_seconds{job=~".*cairn.*"} > 0) < 900
         for: 0m

@@ -64,6 +64,7 @@ void AddCatalogReads(HttpRouter& router, ConsulReader& reader) {
   using NodesRead = ConsulReader::NodesRead;
   reader.AddRead(router, "/v1/catalog/services", Rule::kServiceList, {.sample = CatalogServiceSample()},
                  CatalogServices);
+  reader.AddChangedServices(router, "/v1/catalog/changed-services");
   reader.AddRead(router, "/v1/catalog/service/*", Rule::kServiceRead,
                  {.one_service = true, .nodes = NodesRead::kOfService, .sample = CatalogServiceSample()},
                  CatalogOfService);

@@ -34,6 +34,15 @@ storage::Need NeedToReadService(const std::string& service) {
   return storage::Need::Service(internal::SERVICE_READ, "default", service);
 }
 
+ConsulJson ChangedServicesJson(const Registry& registry, storage::Revision after, storage::Revision newest,
+                               const Visible& visible) {
+  if (after == storage::Revision() || after > newest) return nullptr;
+  std::optional<std::vector<std::string>> names = registry.ServicesChangedAfter("default", after);
+  if (!names.has_value()) return nullptr;
+  std::erase_if(*names, [&](const std::string& name) { return !visible.Service("default", name); });
+  return *names;
+}
+
 }  // namespace
 
 // One read: what was asked and how it is answered.
@@ -60,6 +69,7 @@ struct ConsulReader::Read {
   ConsulFilter filter;
   bool of_caller = false;
   bool lists_caller = false;
+  bool lists_changes = false;
   bool stale = false;
   bool consistent = false;
   storage::Revision after;  // 0: it does not wait
@@ -111,6 +121,10 @@ void ConsulReader::AddRead(HttpRouter& router, const std::string& path, Rule rul
              }));
 }
 
+void ConsulReader::AddChangedServices(HttpRouter& router, const std::string& path) {
+  router.Add("GET", path, Rule::kServiceList, ReadHandler({.lists_changes = true, .sample = {}}, nullptr));
+}
+
 HttpHandler ConsulReader::ReadHandler(const ReadKind& kind, Compose compose) {
   return [reader = shared_from_this(), kind, compose = std::move(compose)](const HttpRequest& request,
                                                                            HttpReply reply) {
@@ -144,6 +158,7 @@ void ConsulReader::BeginRead(const HttpRequest& request, const ReadKind& kind, c
   if (may_select_nodes) read->nodes = kind.one_service ? NodesRead::kOfService : NodesRead::kAll;
   read->compose = compose;
   read->lists_caller = kind.lists_caller;
+  read->lists_changes = kind.lists_changes;
   read->of_caller = kind.of_caller;
   read->stale = query.stale;
   read->consistent = query.consistent;
@@ -312,6 +327,9 @@ bool ConsulReader::IsLarge(const Read& read) const {
 
 ConsulReader::Composition ConsulReader::Composed(const Due& due, const Visible& visible) {
   const Read& read = *due.read;
+  if (read.lists_changes)
+    return std::make_shared<ComposedAnswer>(
+        ComposedAnswer{ConsulAnswer(ChangedServicesJson(*options_->registry, read.after, due.index, visible))});
   std::string node =
       read.of_caller || read.lists_caller ? options_->callers.Of(read.request).node : std::string();
   // Callers whose nodes are in the catalog anyway share one answer.

@@ -39,6 +39,7 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
     bool of_caller = false;     // the answer is about the caller's node
     bool lists_caller = false;  // the answer lists all nodes, so the caller's too
     bool names_node = false;    // the path's rest names one
+    bool lists_changes = false;
     NodesRead nodes = NodesRead::kNone;
     ConsulJson sample;  // of an entry, for ConsulFilter
   };
@@ -46,6 +47,9 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
   explicit ConsulReader(ConsulOptionsPtr options) : options_(std::move(options)) {}
 
   void AddRead(HttpRouter& router, const std::string& path, Rule rule, const ReadKind& kind, Render render);
+  // Lists the services that have changed after ?index, or null if this member cannot tell. Consul has no such
+  // route, so its clients must compare all services.
+  void AddChangedServices(HttpRouter& router, const std::string& path);
   // For answers that are not always JSON with status 200.
   HttpHandler ReadHandler(const ReadKind& kind, Compose compose);
   const std::shared_ptr<BlockingQueries>& blocking() const { return blocking_; }

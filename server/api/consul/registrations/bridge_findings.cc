@@ -18,14 +18,13 @@ bool PulseBeats(const v1::Instance& pulse) {
          (pulse.check_status().empty() || pulse.check_status(0).state() == v1::INSTANCE_STATE_PASSING);
 }
 
-}  // namespace
+struct SeenBridge {
+  bool has_anchor = false, runs = false;
+  std::string problem;
+};
 
-void AddBridgeFindings(const InstanceSource& registry, const Visible& visible, v1::DiagnoseResponse* out) {
-  if (!visible.Service("default", bridge_names::kService)) return;
-  struct SeenBridge {
-    bool has_anchor = false, runs = false;
-    std::string problem;
-  };
+// Returns the moves that have begun and not ended, by name.
+std::map<std::string, SeenBridge> BridgesIn(const InstanceSource& registry) {
   constexpr size_t kMostBridges = 10;
   std::map<std::string, SeenBridge> bridges;
   registry.Visit({"default", bridge_names::kService}, [&bridges](const v1::Instance& instance) {
@@ -42,8 +41,28 @@ void AddBridgeFindings(const InstanceSource& registry, const Visible& visible, v
     }
     return bridges.size() <= kMostBridges;
   });
-  for (const auto& [name, bridge] : bridges) {
-    if (!bridge.has_anchor || (bridge.runs && bridge.problem.empty())) continue;
+  std::erase_if(bridges, [](const auto& entry) { return !entry.second.has_anchor; });
+  return bridges;
+}
+
+}  // namespace
+
+void AddBridgeMetrics(const InstanceSource* registry, MetricFamilies* out) {
+  std::map<std::string, size_t> counts = {{"failing", 0}, {"running", 0}, {"stopped", 0}};
+  if (registry != nullptr) {
+    for (const auto& [name, bridge] : BridgesIn(*registry))
+      ++counts[!bridge.runs ? "stopped" : bridge.problem.empty() ? "running" : "failing"];
+  }
+  for (const auto& [state, count] : counts) {
+    out->Gauge("cairn_bridges", "Moves from Consul or Eureka whose bridge is running, failing or stopped.",
+               count, {{"state", state}});
+  }
+}
+
+void AddBridgeFindings(const InstanceSource& registry, const Visible& visible, v1::DiagnoseResponse* out) {
+  if (!visible.Service("default", bridge_names::kService)) return;
+  for (const auto& [name, bridge] : BridgesIn(registry)) {
+    if (bridge.runs && bridge.problem.empty()) continue;
     v1::Finding& finding = *out->add_findings();
     finding.set_severity(v1::Finding::WARNING);
     finding.set_check("bridge");
