@@ -6,9 +6,11 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "client/bridge/consul_rights.h"
 #include "client/bridge/json_fields.h"
 #include "common/http/request_text.h"
@@ -84,6 +86,36 @@ absl::Status AddKeysBelow(Registry& side, const std::string& prefix, const KeyFi
   return IsFilteredByRights(*answer) ? HiddenKeys(prefix) : AddKeys(*answer, path, takes, keys);
 }
 
+absl::Status FailureOfKeys(const Registry& side, const std::string& verb, const absl::Status& status) {
+  return side.Failure((verb + " the keys of").c_str(),
+                      CauseOf(status) == Cause::kRight ? WithCause(status, Cause::kRightOnKeys) : status);
+}
+
+// A list can mislead. Before Consul 1.11, it lacks a denied key without a sign. JSON cannot spell a name that
+// is not UTF-8, and shows U+FFFD. So such keys are read by their names.
+absl::Status CheckListOfKeys(Servers& servers, const Keys& keys, const KeyRecords& records) {
+  std::vector<std::string> names;
+  for (const auto& [key, record] : records) {
+    if (!keys.contains(key)) names.push_back(key);
+  }
+  for (const auto& [key, stored] : keys) {
+    if (absl::StrContains(key, "\xef\xbf\xbd")) names.push_back(key);
+  }
+  std::vector<absl::Status> problems(names.size());
+  InParallel(names.size(), kKeyThreads, [&](size_t i) {
+    const absl::StatusOr<Answer> answer = servers.Ask({.path = PathOfKey(names[i]), .accepts = {404}});
+    if (!answer.ok() && !absl::IsInvalidArgument(answer.status())) problems[i] = answer.status();
+    if (answer.ok() && answer->status == 404 && keys.contains(names[i])) {
+      problems[i] =
+          absl::FailedPreconditionError(absl::StrCat("the name of the key ", QuotedInMessage(names[i]),
+                                                     " is not UTF-8: rename it, or pass --except-keys"));
+    }
+  });
+  absl::Status first;
+  for (const absl::Status& problem : problems) first.Update(problem);
+  return first;
+}
+
 std::vector<std::string> PrefixesOf(const KeySelection& selection) {
   return selection.only.empty() ? std::vector<std::string>{""} : selection.only;
 }
@@ -103,7 +135,7 @@ absl::StatusOr<Keys> ReadKeys(Registry& side, const KeySelection& selection) {
   for (const std::string& prefix : PrefixesOf(selection)) {
     const absl::Status status =
         AddKeysBelow(side, prefix, std::bind_front(&KeySelection::has, &selection), &keys);
-    if (!status.ok()) return side.Failure("read the keys of", status);
+    if (!status.ok()) return FailureOfKeys(side, "read", status);
   }
   return keys;
 }
@@ -122,11 +154,18 @@ absl::StatusOr<KeysOfMove> ReadKeysOfMove(const Sides& sides, const KeySelection
   const auto takes = [&](const std::string& key) { return key.starts_with(folder); };
   Keys records;
   if (const absl::Status status = AddKeysBelow(sides.cairn, folder, takes, &records); !status.ok())
-    return sides.cairn.Failure("read the keys of", status);
-  for (auto& [name, record] : records) {
+    return FailureOfKeys(sides.cairn, "read", status);
+  for (const auto& [name, stored] : records) {
+    const std::pair<std::string, std::string> fields = absl::StrSplit(stored.value, ' ');
+    KeyRecord record{fields.first};
+    if (!absl::SimpleAtoi(fields.second, &record.index_in_old)) record.index_in_old = 0;
     if (std::string key = name.substr(folder.size()); selection.has(key))
-      keys.records[std::move(key)] = std::move(record.value);
+      keys.records[std::move(key)] = record;
   }
+  absl::Status status = CheckListOfKeys(sides.old.servers(), keys.in_old, keys.records);
+  if (!status.ok()) return FailureOfKeys(sides.old, "read", status);
+  status = CheckListOfKeys(sides.cairn.servers(), keys.in_cairn, {});
+  if (!status.ok()) return FailureOfKeys(sides.cairn, "read", status);
   return keys;
 }
 
@@ -153,17 +192,30 @@ absl::StatusOr<bool> ReplaceKey(Registry& side, const std::string& key, const St
   const absl::StatusOr<Answer> answer = side.servers().Ask({.method = wanted == nullptr ? "DELETE" : "PUT",
                                                             .path = path,
                                                             .body = wanted == nullptr ? "" : wanted->value});
-  if (!answer.ok()) return side.Failure("write the keys of", answer.status());
-  return absl::StripAsciiWhitespace(answer->body) == "true";
+  if (answer.ok()) return absl::StripAsciiWhitespace(answer->body) == "true";
+  if (!absl::IsInvalidArgument(answer.status())) return FailureOfKeys(side, "write", answer.status());
+  // A transaction takes the names that no URL can express, but only smaller values.
+  Fields operation = {{"Verb", wanted == nullptr ? "delete-cas" : "cas"},
+                      {"Key", key},
+                      {"Index", known == nullptr ? 0 : known->modified}};
+  if (wanted != nullptr)
+    operation.update({{"Value", absl::Base64Escape(wanted->value)}, {"Flags", wanted->flags}});
+  if (side.servers()
+          .Ask({.method = "PUT", .path = "/v1/txn", .body = TextOf(Fields::array({{{"KV", operation}}}))})
+          .ok())
+    return true;
+  return FailureOfKeys(side, "write", answer.status());
 }
 
-absl::Status WriteRecords(const Sides& sides, const std::map<std::string, std::string>& records) {
+absl::Status WriteRecords(const Sides& sides, const KeyRecords& records) {
   constexpr size_t kMostOperations = 64;
   std::vector<Fields> parts;
-  for (const auto& [key, digest] : records) {
+  for (const auto& [key, record] : records) {
+    const std::string& digest = record.digest;
     if (parts.empty() || parts.back().size() == kMostOperations) parts.push_back(Fields::array());
     Fields operation = {{"Verb", digest.empty() ? "delete" : "set"}, {"Key", PrefixOfRecords(sides) + key}};
-    if (!digest.empty()) operation["Value"] = absl::Base64Escape(digest);
+    if (!digest.empty())
+      operation["Value"] = absl::Base64Escape(absl::StrCat(digest, " ", record.index_in_old));
     parts.back().push_back({{"KV", std::move(operation)}});
   }
   std::mutex mutex;
@@ -175,7 +227,7 @@ absl::Status WriteRecords(const Sides& sides, const std::map<std::string, std::s
     const std::lock_guard lock(mutex);
     failure.Update(status);
   });
-  return failure.ok() ? failure : sides.cairn.Failure("write the keys of", failure);
+  return failure.ok() ? failure : FailureOfKeys(sides.cairn, "write", failure);
 }
 
 }  // namespace cairn::client::bridge

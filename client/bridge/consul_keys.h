@@ -38,7 +38,7 @@ Locks LocksAmong(Registry& side, const Keys& keys);
 absl::StatusOr<bool> ReplaceKey(Registry& side, const std::string& key, const StoredKey* known,
                                 const StoredKey* wanted);
 // An empty record is deleted.
-absl::Status WriteRecords(const Sides& sides, const std::map<std::string, std::string>& records);
+absl::Status WriteRecords(const Sides& sides, const KeyRecords& records);
 
 }  // namespace cairn::client::bridge
 

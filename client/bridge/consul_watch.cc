@@ -104,7 +104,7 @@ void ConsulWatch::WatchChecks(const std::string& state) {
 }
 
 // The summary is that of Consul's own web pages, so it is only a hint. It has each service's nodes and
-// counts.
+// tags.
 NamedTexts ConsulWatch::ReadSummary() {
   const absl::StatusOr<Answer> answer =
       servers_.Ask({.path = "/v1/internal/ui/services", .accepts = {403, 404, 501}});
@@ -114,6 +114,8 @@ NamedTexts ConsulWatch::ReadSummary() {
     if (depth != 1) return false;
     // Consul writes the lists in any order.
     Fields sorted = service;
+    // An earlier change of health must not pass for the change of the catalog.
+    for (const char* count : {"ChecksPassing", "ChecksWarning", "ChecksCritical"}) sorted.erase(count);
     for (Fields& field : sorted) {
       if (field.is_array()) std::sort(field.begin(), field.end());
     }

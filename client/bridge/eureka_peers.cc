@@ -35,7 +35,7 @@ void AddPeer(const Listing& peer, Listing* listing) {
     }
     for (const auto& [id, other] : at_peer) {
       if (IsAnyCopy(*other)) joined.emplace_back(*other).digest.clear();
-      if (other->is_original() && other->is_healthy()) listing->more_at_peers.insert(name);
+      if (other->is_original() && other->is_healthy()) joined.push_back(*other);
     }
     if (joined != InstancesOf(*listing, name))
       listing->services[name] = std::make_shared<const std::vector<Instance>>(std::move(joined));

@@ -10,7 +10,7 @@
 namespace cairn::client::bridge {
 
 // Adds what `peer` has. A copy that only one list has, or that differs, loses its digest. So the next plan
-// writes or removes it again.
+// writes or removes it again. A healthy original counts for as long as any server lists it.
 void AddPeer(const Listing& peer, Listing* listing);
 
 }  // namespace cairn::client::bridge

@@ -25,10 +25,16 @@ struct StoredKey {
 };
 using Keys = std::map<std::string, StoredKey>;
 
+struct KeyRecord {
+  std::string digest = {};
+  int64_t index_in_old = 0;  // Consul's index of that state; 0 if it is unknown
+};
+using KeyRecords = std::map<std::string, KeyRecord>;  // by the key that they describe
+
 struct KeysOfMove {
   Keys in_old, in_cairn;
-  std::map<std::string, std::string> records;  // by the key that they describe
-  int64_t began = INT64_MAX;                   // cairn's index when the bridge first started
+  KeyRecords records;
+  int64_t began = INT64_MAX;  // cairn's index when the bridge first started
 };
 
 struct KeyDifference {
@@ -36,16 +42,21 @@ struct KeyDifference {
 
   std::string key;
   Kind kind;
-  bool in_cairn = false;  // the side that has changed or holds it
+  bool in_cairn = false;     // the side that has changed or holds it
+  bool is_doubtful = false;  // A person must agree before the other side is overwritten.
 };
 
 // Empty if there is no such key. A missing record stands for that digest.
 std::string DigestOf(const Keys& keys, const std::string& key);
 
+// The record for a key that both sides now have as that side has it.
+KeyRecord RecordOf(const KeysOfMove& keys, const std::string& key, bool of_cairn);
+
+// A key that a session holds counts, even if its values are equal.
 std::vector<KeyDifference> CompareKeys(const KeysOfMove& keys);
 
 // Returns the records that differ for the keys that are equal on both sides. An empty one is to be deleted.
-std::map<std::string, std::string> OutdatedRecords(const KeysOfMove& keys);
+KeyRecords OutdatedRecords(const KeysOfMove& keys);
 
 }  // namespace cairn::client::bridge
 

@@ -71,8 +71,6 @@ struct Listing {
   size_t server = 0;  // the position of the URL that has answered
   // Why the list may lack something, by the service's name. The empty name stands for any service.
   std::map<std::string, std::string> unseen = {};
-  // Another of Eureka's servers lists a further healthy original of these services.
-  std::set<std::string> more_at_peers = {};
 };
 
 Listing ListingOf(std::vector<Instance> instances);

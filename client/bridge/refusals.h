@@ -22,6 +22,7 @@ enum class Cause : uint8_t {
   kWrongAddress,  // Something answers, but not with this API.
   kLogin,
   kRight,
+  kRightOnKeys,
   kRateLimit,
   kEurekaStarts,
   kEurekaCsrf,

@@ -109,6 +109,9 @@ int ImportKeys(Session& session, const ImportArguments& arguments, const std::st
   }
   ConsulLayout layout = arguments.layout;
   if (layout.profile_separator.empty()) return session.FailUsage(absl::InvalidArgumentError("--profile-separator is empty"));
+  layout.profiles = absl::StrSplit(arguments.profile.value_or(""), ',', absl::SkipEmpty());
+  if (!is_tenant && !layout.profiles.empty())
+    return session.FailUsage(absl::InvalidArgumentError("one folder of keys has no profiles: leave out --profile"));
   layout.prefix = prefix.empty() || prefix.ends_with('/') ? prefix : prefix + '/';
   const bool reads_cluster = arguments.file.empty();
   const absl::StatusOr<KeyValues> keys =
@@ -119,7 +122,7 @@ int ImportKeys(Session& session, const ImportArguments& arguments, const std::st
   for (const std::string& warning : plan->warnings) session.Note("warning: " + Printable(warning));
   if (is_tenant) return ImportConsulPlan(session, edit.publication, *plan, arguments.replace, arguments.secret_patterns);
   const ConsulItems& folder = plan->namespaces.begin()->second;
-  return ImportItems(session, arguments, {folder.items, folder.format, {}});
+  return ImportItems(session, arguments, {folder.items, FileFormat::kProperties, {}});
 }
 
 int ImportFolder(Session& session, const ImportArguments& arguments) {
@@ -170,7 +173,7 @@ int Import(Session& session, const ImportArguments& arguments) {
 
 void AddKeysOfImport(CLI::App& command, ImportArguments* arguments) {
   CLI::Option* keys = command.add_option("--keys", arguments->keys, "Import the keys with this prefix")
-                          ->type_name("PREFIX")->excludes("--format", "--profile", "--search-paths");
+                          ->type_name("PREFIX")->excludes("--format", "--search-paths");
   ConsulLayout& layout = arguments->layout;
   command.add_option("--layout", layout.format, "For keys: Spring's format. Without it, both key-value and files count")
       ->check(CLI::IsMember(kConsulFormats))->needs(keys);
@@ -210,7 +213,7 @@ void AddImport(CLI::App& config, Action* action) {
   command->add_option("--prefix", arguments->prefix, "Put before each key");
   command->add_option("--profile", arguments->profile,
                       "Merge the documents that Spring Boot reads for this profile, or for several with "
-                      "commas. For a folder: all profiles that its file names end with");
+                      "commas. For a folder or keys: all profiles that their names end with");
   command
       ->add_option("--search-paths", arguments->search_paths,
                    "For a folder: the Config Server's search paths, such as '{application}'")

@@ -15,14 +15,12 @@
 namespace cairn::client {
 namespace {
 
-// Returns the patterns that match an item, or a key within one.
-std::vector<std::string> PatternsThatMatch(const std::vector<std::string>& patterns,
-                                           const ConsulItems& source) {
-  std::vector<std::string> matching = patterns;
-  std::erase_if(matching, [&source](const std::string& pattern) {
-    return !PlanImportOf(source.items, {}, {}, {source.format, "", false, {pattern}}).ok();
+std::vector<std::string> PatternsThatMatch(std::vector<std::string> patterns, const ConsulItems& source) {
+  std::erase_if(patterns, [&source](const std::string& pattern) {
+    return std::ranges::none_of(
+        source.items, [&pattern](const auto& item) { return MatchesSecretPattern({pattern}, item.first); });
   });
-  return matching;
+  return patterns;
 }
 
 absl::StatusOr<ImportedNamespace> PlanNamespace(Session& session, const std::string& name,
@@ -30,13 +28,24 @@ absl::StatusOr<ImportedNamespace> PlanNamespace(Session& session, const std::str
   ConfigClient config(session.client());
   const absl::StatusOr<StoredItems> known = ReadRelease(config, name, 0, /*reveal=*/false);
   const absl::StatusOr<StoredItems> effective =
-      known.ok() ? ReadEffective(config, name, {}, /*reveal=*/false) : known;
+      known.ok() && !source.items.empty() ? ReadEffective(config, name, {}, /*reveal=*/false) : known;
   if (!effective.ok()) {
-    session.Note(absl::StrCat("stopped at ", Printable(source.paths.begin()->second), " for ",
+    session.Note(absl::StrCat("stopped at ",
+                              source.paths.empty() ? "" : Printable(source.paths.begin()->second) + " for ",
                               Printable(name), ": nothing is published"));
     return effective.status();
   }
-  absl::StatusOr<ImportPlan> plan = PlanImportOf(source.items, known->items, effective->items, options);
+  ConfigItems stored = known->items;
+  // Consul has no keys for this namespace, so the import minds only what overrides the application's values.
+  if (source.items.empty())
+    std::erase_if(stored, [&source](const auto& item) { return !source.overridden.contains(item.first); });
+  for (const auto& [key, item] : stored) {
+    if (source.overridden.contains(key) && !source.items.contains(key) && (!options.replace || item.secret()))
+      session.Note(absl::StrCat("warning: ", Printable(name), " keeps ", Printable(key),
+                                ", which wins over the imported value",
+                                item.secret() ? "" : ". --replace removes it"));
+  }
+  absl::StatusOr<ImportPlan> plan = PlanImportOf(source.items, stored, effective->items, options);
   if (!plan.ok()) return plan.status();
   if (!plan->blank_secrets.empty()) {
     session.Note(absl::StrCat("a secret needs a value, so the import leaves these keys of ", Printable(name),
@@ -94,13 +103,17 @@ int ImportConsulPlan(Session& session, const PublicationArguments& publication, 
                      bool replace, const std::vector<std::string>& secret_patterns) {
   std::vector<std::string> unused = secret_patterns;
   ImportedNamespaces namespaces;
-  for (const auto& [rest, source] : plan.namespaces) {
-    const ImportOptions options{source.format, "", replace, PatternsThatMatch(secret_patterns, source)};
+  // A wrong name is reported with its keys, so the namespaces that have keys come first.
+  std::vector<std::pair<std::string, ConsulItems>> ordered(plan.namespaces.begin(), plan.namespaces.end());
+  std::ranges::stable_partition(ordered, [](const auto& entry) { return !entry.second.items.empty(); });
+  for (const auto& [rest, source] : ordered) {
+    const ImportOptions options{FileFormat::kProperties, "", replace,
+                                PatternsThatMatch(secret_patterns, source)};
     for (const std::string& pattern : options.secret_patterns) std::erase(unused, pattern);
     const std::string name = absl::StrCat(publication.name_space, "/", rest);
     absl::StatusOr<ImportedNamespace> target = PlanNamespace(session, name, source, options);
     if (!target.ok()) return session.Fail(target.status());
-    namespaces[name] = *std::move(target);
+    if (!source.items.empty() || !target->answer.unchanged()) namespaces[name] = *std::move(target);
   }
   if (absl::Status status = CheckSecretPatterns(unused, {}); !status.ok()) return session.FailUsage(status);
   return PublishImport(session, publication, "KEYS", std::move(namespaces));

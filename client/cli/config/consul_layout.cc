@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "common/formats/several_documents.h"
 #include "common/formats/spring_profiles.h"
 #include "common/utf8.h"
 
@@ -18,22 +19,63 @@ absl::Status ProblemOfKey(const std::string& key, absl::string_view text) {
   return absl::InvalidArgumentError(absl::StrCat("the key ", key, " ", text));
 }
 
+v1::ConfigItem TextItem(const std::string& name, const std::string& value) {
+  v1::ConfigItem item;
+  item.set_key(name);
+  item.set_value(value);
+  item.set_format(v1::CONFIG_FORMAT_TEXT);
+  return item;
+}
+
+// Spring reads null and an empty list as an empty text.
+void AddProperties(const formats::Node& node, const std::string& name,
+                   std::map<std::string, std::string>* to) {
+  if (node.children.empty() && !node.IsMap() && !name.empty()) (*to)[name] = node.IsScalar() ? node.text : "";
+  for (size_t i = 0; i < node.children.size(); ++i) {
+    const formats::Node& child = node.children[i];
+    AddProperties(child,
+                  node.IsList()
+                      ? absl::StrCat(name, "[", i, "]")
+                      : absl::StrCat(name, name.empty() || child.key.starts_with('[') ? "" : ".", child.key),
+                  to);
+  }
+}
+
 absl::Status AddDocument(const std::string& key, const std::string& text, FileFormat format,
                          ConsulItems* to) {
-  absl::StatusOr<ConfigItems> read = ReadDocument(text, format);
-  if (!read.ok()) return ProblemOfKey(key, absl::StrCat("cannot be read: ", read.status().message()));
-  for (auto& [name, item] : *read) {
-    // Spring reads null as an empty text.
-    if (item.hidden()) item.set_format(v1::CONFIG_FORMAT_TEXT);
-    item.clear_hidden();
-    const auto [known, is_new] = to->items.try_emplace(name, item);
-    if (!is_new && known->second.value() != item.value())
+  formats::AliasBudget aliases;
+  absl::StatusOr<std::vector<formats::Node>> documents =
+      format == FileFormat::kYaml ? formats::ReadSpringYaml(&aliases, text, formats::Source::kStoredItem)
+                                  : formats::ReadSpringProperties(text, formats::Source::kStoredItem);
+  if (!documents.ok())
+    return ProblemOfKey(key, absl::StrCat("cannot be read: ", documents.status().message()));
+  std::map<std::string, std::string> properties;  // A later document wins.
+  for (formats::Node& document : *documents) {
+    if (!document.IsMap() && !document.IsNull())
+      return ProblemOfKey(key, "is no YAML mapping: check --layout");
+    if (!formats::TakeConditionText(&document).empty())
+      return ProblemOfKey(key, "has a document for a profile: move that to the profile's own key");
+    AddProperties(document, "", &properties);
+  }
+  for (const auto& [name, value] : properties) {
+    if (to->items.try_emplace(name, TextItem(name, value)).first->second.value() != value)
       return ProblemOfKey(key, absl::StrCat("and ", to->paths[name], " both set ", name,
                                             ": remove one of the two, or pass --layout"));
     to->paths[name] = key;
   }
-  if (format == FileFormat::kYaml) to->format = format;
   return absl::OkStatus();
+}
+
+// Returns the application, and the profile or an empty text.
+std::pair<std::string, std::string> SplitContext(const std::string& context, const ConsulLayout& layout) {
+  if (layout.profiles.empty()) return absl::StrSplit(context, absl::MaxSplits(layout.profile_separator, 1));
+  std::pair<std::string, std::string> longest(context, "");
+  for (const std::string& profile : layout.profiles) {
+    const std::string ending = layout.profile_separator + profile;
+    if (context.ends_with(ending) && profile.size() > longest.second.size())
+      longest = {context.substr(0, context.size() - ending.size()), profile};
+  }
+  return longest;
 }
 
 // `name` is the rest of the key behind its application's folder. Returns false if the layout has no such key.
@@ -50,10 +92,7 @@ absl::StatusOr<bool> AddKeyOfFolder(const std::string& key, const std::string& n
   }
   if (layout.format == "files") return false;
   if (!IsUtf8(value)) return ProblemOfKey(key, "is not UTF-8 text: move it out of the prefix");
-  v1::ConfigItem item;
-  item.set_key(absl::StrReplaceAll(name, {{"/", "."}}));
-  item.set_value(value);
-  item.set_format(v1::CONFIG_FORMAT_TEXT);
+  const v1::ConfigItem item = TextItem(absl::StrReplaceAll(name, {{"/", "."}}), value);
   const auto [known, is_new] = to->items.try_emplace(item.key(), item);
   if (!is_new && known->second.value() != value)
     return ProblemOfKey(key,
@@ -72,9 +111,7 @@ absl::StatusOr<bool> AddKeyOfTenant(const std::string& key, const std::string& v
   if (is_file && ((!layout.format.empty() && layout.format != "files") ||
                   (format != FileFormat::kYaml && format != FileFormat::kProperties)))
     return false;
-  const std::pair<std::string, std::string> context = absl::StrSplit(
-      rest.substr(0, is_file ? rest.rfind('.') : slash), absl::MaxSplits(layout.profile_separator, 1));
-  const auto& [application, profile] = context;
+  const auto [application, profile] = SplitContext(rest.substr(0, is_file ? rest.rfind('.') : slash), layout);
   if (profile == formats::kDefaultProfile)
     return ProblemOfKey(key,
                         "is only for the profile default, but that environment holds for all profiles: move "
@@ -98,25 +135,29 @@ std::set<std::string> RelaxedNamesOf(const ConsulItems& source) {
 // one. So `prod/shop` gets the values that would otherwise lose.
 void KeepPrecedence(ConsulPlan* plan) {
   const std::map<std::string, ConsulItems> read = plan->namespaces;
-  const std::string own = absl::StrCat(formats::kDefaultProfile, "/"),
-                    shared = absl::StrCat("/", formats::kSharedApplication);
-  for (const auto& [shared_name, of_profile] : read) {
-    if (!shared_name.ends_with(shared) || shared_name.starts_with(own)) continue;
-    const std::set<std::string> rivals = RelaxedNamesOf(of_profile);
+  const auto names_in = [&read](const std::string& name) {
+    return read.contains(name) ? RelaxedNamesOf(read.at(name)) : std::set<std::string>();
+  };
+  const std::string own = absl::StrCat(formats::kDefaultProfile, "/");
+  std::set<std::string> environments;  // each with its slash
+  for (const auto& [name, source] : read) environments.insert(name.substr(0, name.find('/') + 1));
+  environments.erase(own);
+  for (const std::string& environment : environments) {
+    const std::string shared = environment + formats::kSharedApplication;
+    const std::set<std::string> rivals = names_in(shared);
     for (const auto& [own_name, of_application] : read) {
-      if (!own_name.starts_with(own) || own_name.ends_with(shared)) continue;
-      const std::string name = shared_name.substr(0, shared_name.find('/') + 1) + own_name.substr(own.size());
-      const std::set<std::string> stronger =
-          read.contains(name) ? RelaxedNamesOf(read.at(name)) : std::set<std::string>();
+      if (!own_name.starts_with(own) || own_name == own + formats::kSharedApplication) continue;
+      const std::string name = environment + own_name.substr(own.size());
+      const std::set<std::string> stronger = names_in(name);
+      ConsulItems& to = plan->namespaces[name];
       for (const auto& [key, item] : of_application.items) {
+        to.overridden.insert(key);
         if (!rivals.contains(formats::RelaxedName(key)) || stronger.contains(formats::RelaxedName(key)))
           continue;
-        ConsulItems& to = plan->namespaces[name];
         to.items[key] = item;
         to.paths[key] = of_application.paths.at(key);
-        if (of_application.format == FileFormat::kYaml) to.format = FileFormat::kYaml;
         plan->warnings.push_back(absl::StrCat(name, " also gets ", key, " of ", own_name,
-                                              ", so that it still wins over ", shared_name));
+                                              ", so that it still wins over ", shared));
       }
     }
   }
@@ -150,6 +191,11 @@ absl::StatusOr<ConsulPlan> PlanWith(AddKey add, const KeyValues& keys, const Con
 }  // namespace
 
 absl::StatusOr<ConsulPlan> PlanConsulKeys(const KeyValues& keys, const ConsulLayout& layout) {
+  if (layout.profiles.empty() && layout.profile_separator.find_first_not_of("-_.") == std::string::npos) {
+    return absl::InvalidArgumentError(absl::StrCat("the name of an application can contain \"",
+                                                   layout.profile_separator,
+                                                   "\" too: list the profiles, as in --profile prod,test"));
+  }
   absl::StatusOr<ConsulPlan> plan = PlanWith(AddKeyOfTenant, keys, layout);
   if (plan.ok()) KeepPrecedence(&*plan);
   return plan;

@@ -1,11 +1,12 @@
 // Decides which items the keys of Spring Cloud Consul Config become. Below the prefix, `shop,prod/db/host`
-// becomes `db.host` in `prod/shop`. Documents are laid flat.
+// becomes `db.host` in `prod/shop`. Documents are laid flat, into the texts that Spring reads.
 //
 // Thread safety: pure functions.
 #ifndef CAIRN_CLIENT_CLI_CONFIG_CONSUL_LAYOUT_H_
 #define CAIRN_CLIENT_CLI_CONFIG_CONSUL_LAYOUT_H_
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,9 @@ struct ConsulLayout {
   // Spring's `format`. If it is empty, keys and files both count, and a data key is refused.
   std::string format = {};
   std::string profile_separator = ",", data_key = "data", default_context = "application";
+  // If there are any, only these end a name. A separator such as "-" needs them, because names contain it
+  // too.
+  std::vector<std::string> profiles = {};
 };
 inline const std::vector<std::string> kConsulFormats = {"key-value", "yaml", "properties", "files"};
 
@@ -27,8 +31,10 @@ using KeyValues = std::map<std::string, std::string>;  // the keys with the pref
 
 struct ConsulItems {
   ConfigItems items;
-  std::map<std::string, std::string> paths;     // by the item's key: its folder, or the key of its document
-  FileFormat format = FileFormat::kProperties;  // YAML if some items have types
+  std::map<std::string, std::string> paths;  // by the item's key: its folder, or the key of its document
+  // In a profile's namespace: the keys that the application has without a profile. An earlier import may have
+  // put them here too. Such a namespace can be without items.
+  std::set<std::string> overridden;
 };
 
 struct ConsulPlan {

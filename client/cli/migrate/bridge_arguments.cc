@@ -142,9 +142,10 @@ std::string NextStepOfMove(const bridge::Sides& sides, const absl::Status& statu
                    "sessions"
                  : absl::StrCat(
                        "pass --token-file for a user with the right service write on the namespace default",
-                       is_consul ? " and on consul-nodes. Comparing keys needs read on them, and copying "
-                                   "them needs write"
-                                 : "");
+                       is_consul ? " and on consul-nodes" : "");
+    case bridge::Cause::kRightOnKeys:
+      return "grant read on the keys to compare them, and write to copy them. Or choose keys with "
+             "--only-keys or --no-keys";
     case bridge::Cause::kRateLimit:
       return "raise that limit, or try again when it has fewer requests";
     case bridge::Cause::kEurekaStarts:

@@ -46,9 +46,6 @@ absl::Status CheckNobodyIsLeftBehind(const bridge::Sides& sides, const bridge::S
         " has lost the bridge's own instance, so its list may be incomplete: run the bridge until all "
         "programs have registered again");
   std::set<std::string> names;
-  for (const std::string& name : back ? sides.in_cairn.more_at_peers : sides.in_old.more_at_peers) {
-    if (selection.has(name)) names.insert(Cell(name));
-  }
   for (const auto& [name, move] : MovesOfServices(sides, selection)) {
     const auto& staying = back ? move.in_old : move.in_cairn;
     if (std::ranges::any_of(back ? move.in_cairn : move.in_old,
@@ -66,8 +63,6 @@ absl::Status CheckNoKeyIsLeftBehind(Session& session, const bridge::Sides& sides
   if (!sides.old.has_keys() || arguments.no_keys) return absl::OkStatus();
   const absl::StatusOr<bridge::KeysOfMove> keys =
       bridge::ReadKeysOfMove(sides, arguments.keys, arguments.back);
-  if (absl::IsPermissionDenied(keys.status()))
-    session.Note("--only-keys and --no-keys choose the keys that are compared");
   if (!keys.ok()) return keys.status();
   std::vector<bridge::KeyDifference> differences = bridge::CompareKeys(*keys);
   std::erase_if(differences,
@@ -76,8 +71,8 @@ absl::Status CheckNoKeyIsLeftBehind(Session& session, const bridge::Sides& sides
   for (const std::string& line : LinesOfKeys(*keys, differences, arguments, arguments.back))
     session.Note(line);
   return absl::FailedPreconditionError(
-      absl::StrCat(arguments.back ? "Consul" : "cairn", " lacks the newest state of ", differences.size(),
-                   differences.size() == 1 ? " key" : " keys",
+      absl::StrCat(arguments.back ? "Consul" : "cairn", " lacks the newest state or the lock of ",
+                   differences.size(), differences.size() == 1 ? " key" : " keys",
                    ": copy them, let their locks end, or name them with --except-keys"));
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/cli/migrate/bridge_arguments.h"
 #include "client/cli/migrate/commands.h"
 #include "client/cli/migrate/key_report.h"
@@ -27,73 +28,71 @@ struct MoveKeysArguments : BridgeArguments {
 using Differences = std::vector<bridge::KeyDifference>;
 
 // A kept key gets the source's digest as its record, so it counts as changed only in the target.
-absl::StatusOr<std::map<std::string, std::string>> KeepKeys(const MoveKeysArguments& arguments,
-                                                            bridge::KeysOfMove* keys) {
-  std::map<std::string, std::string> records;
+absl::StatusOr<bridge::KeyRecords> KeepKeys(const MoveKeysArguments& arguments, bridge::KeysOfMove* keys) {
+  bridge::KeyRecords records;
   for (const std::string& key : arguments.kept) {
     if (!keys->in_old.contains(key) && !keys->in_cairn.contains(key))
       return absl::InvalidArgumentError(
           absl::StrCat("--keep names ", Quoted(key), ", which is no selected key of either side"));
-    keys->records[key] = records[key] = bridge::DigestOf(arguments.back ? keys->in_cairn : keys->in_old, key);
+    keys->records[key] = records[key] = bridge::RecordOf(*keys, key, arguments.back);
   }
   return records;
 }
 
-// An empty or restored registry looks as if somebody had deleted its keys.
-absl::Status ConfirmDeletedKeys(Session& session, const MoveKeysArguments& arguments,
-                                const bridge::Keys& source, const Differences& to_copy) {
-  std::vector<std::string> names;
-  for (const bridge::KeyDifference& difference : to_copy) {
-    if (!source.contains(difference.key)) names.push_back(Cell(difference.key));
+absl::Status ConfirmDoubtfulKeys(Session& session, const MoveKeysArguments& arguments,
+                                 const bridge::KeysOfMove& keys, const Differences& to_copy) {
+  std::map<std::string, std::vector<std::string>> names;  // by the reason
+  for (const bridge::KeyDifference& one : to_copy) {
+    if (!one.is_doubtful) continue;
+    const char* reason = !(arguments.back ? keys.in_cairn : keys.in_old).contains(one.key)
+                             ? arguments.back ? "will be deleted in Consul" : "will be deleted in cairn"
+                         : keys.records.contains(one.key)
+                             ? "are older in Consul, which seems to be restored, and will replace cairn's"
+                             : "will be replaced in cairn, where they may be its own and no copies";
+    names[reason].push_back(Cell(one.key));
   }
-  if (names.empty()) return absl::OkStatus();
-  return session.Confirm(absl::StrCat("these keys will be deleted in ",
-                                      arguments.back ? "Consul: " : "cairn: ", SomeNames(names)),
-                         arguments.yes);
+  std::vector<std::string> findings;
+  findings.reserve(names.size());
+  for (const auto& [reason, of_reason] : names)
+    findings.push_back(absl::StrCat("these keys ", reason, ": ", SomeNames(of_reason)));
+  return findings.empty() ? absl::OkStatus() : session.Confirm(absl::StrJoin(findings, "; "), arguments.yes);
 }
 
-// Adds the record of each copied key, also if it fails later. Returns the keys that have changed meanwhile.
-absl::StatusOr<std::vector<std::string>> CopyKeys(Session& session, bridge::Registry& side,
-                                                  const bridge::Keys& source, const bridge::Keys& target,
-                                                  const Differences& to_copy,
-                                                  std::map<std::string, std::string>* records) {
+// A key that one side refuses holds up no other.
+absl::Status CopyKeys(Session& session, const bridge::Sides& sides, const bridge::KeysOfMove& keys, bool back,
+                      const Differences& to_copy, bridge::KeyRecords records) {
+  const bridge::Keys &source = back ? keys.in_cairn : keys.in_old,
+                     &target = back ? keys.in_old : keys.in_cairn;
+  records.merge(bridge::OutdatedRecords(keys));
   Progress progress(session.progress());
   std::mutex mutex;
   absl::Status failure;
-  std::vector<std::string> overtaken;
+  std::vector<std::string> failed;
+  size_t copied = 0;
   bridge::InParallel(to_copy.size(), 8, [&](size_t i) {
     if (const std::lock_guard lock(mutex); absl::IsUnavailable(failure) || absl::IsPermissionDenied(failure))
       return;
     const std::string& key = to_copy[i].key;
-    const absl::StatusOr<bool> is_written =
-        bridge::ReplaceKey(side, key, target.contains(key) ? &target.at(key) : nullptr,
-                           source.contains(key) ? &source.at(key) : nullptr);
+    const absl::StatusOr<bool> is_written = bridge::ReplaceKey(
+        back ? sides.old : sides.cairn, key, target.contains(key) ? &target.at(key) : nullptr,
+        source.contains(key) ? &source.at(key) : nullptr);
     const std::lock_guard lock(mutex);
-    if (!is_written.ok()) {
-      failure = is_written.status();
-    } else if (*is_written) {
-      (*records)[key] = bridge::DigestOf(source, key);
-    } else {
-      overtaken.push_back(Cell(key));
+    if (is_written.value_or(false)) {
+      records[key] = bridge::RecordOf(keys, key, back);
+      if (++copied % 100 == 0) progress.Text(absl::StrCat("copying keys: ", copied, " of ", to_copy.size()));
+      return;
     }
-    if (i % 100 == 0) progress.Text(absl::StrCat("copying keys: ", i, " of ", to_copy.size()));
+    failed.push_back(Cell(key));
+    if (!is_written.ok()) failure = is_written.status();
   });
-  if (!failure.ok()) return failure;
-  return overtaken;
-}
-
-absl::Status WriteKeys(Session& session, const bridge::Sides& sides, const bridge::KeysOfMove& keys,
-                       bool back, const Differences& to_copy, std::map<std::string, std::string> records) {
-  records.merge(bridge::OutdatedRecords(keys));
-  const absl::StatusOr<std::vector<std::string>> overtaken =
-      back ? CopyKeys(session, sides.old, keys.in_cairn, keys.in_old, to_copy, &records)
-           : CopyKeys(session, sides.cairn, keys.in_old, keys.in_cairn, to_copy, &records);
-  // If the command ends before this, its next run finds those keys equal and records them.
-  absl::Status status = overtaken.status();
-  status.Update(bridge::WriteRecords(sides, records));
-  if (!status.ok() || overtaken->empty()) return status;
-  return absl::AbortedError(absl::StrCat("these keys have changed during the copy, and stay as they are: ",
-                                         SomeNames(*overtaken), ". Run the command again"));
+  if (!failed.empty()) {
+    session.Note(absl::StrCat("copied ", copied, " of ", to_copy.size(), " keys, but not ", SomeNames(failed),
+                              ". --except-keys leaves keys out"));
+    failure.Update(absl::AbortedError("those keys have changed during the copy: run the command again"));
+  }
+  // If the command ends before this, its next run finds the copied keys equal and records them.
+  failure.Update(bridge::WriteRecords(sides, records));
+  return failure;
 }
 
 int MoveKeys(Session& session, const MoveKeysArguments& arguments) {
@@ -104,10 +103,12 @@ int MoveKeys(Session& session, const MoveKeysArguments& arguments) {
   if (!ends.ok()) return session.FailUsage(ends.status());
   bridge::Sides sides = ends->sides();
   absl::Status status = ReadBothSides(&sides);
+  // A new move has no copies yet, and --name says that the others are not meant.
+  if (status.ok() && arguments.name.empty()) status = bridge::CheckMoveHasName(sides);
   absl::StatusOr<bridge::KeysOfMove> keys =
       status.ok() ? bridge::ReadKeysOfMove(sides, arguments.keys, /*needs_cairn=*/true) : status;
   if (!keys.ok()) return FailBridge(session, sides, keys.status());
-  absl::StatusOr<std::map<std::string, std::string>> records = KeepKeys(arguments, &*keys);
+  absl::StatusOr<bridge::KeyRecords> records = KeepKeys(arguments, &*keys);
   if (!records.ok()) return session.FailUsage(records.status());
   Differences to_copy, others;
   for (bridge::KeyDifference& one : bridge::CompareKeys(*keys)) {
@@ -116,9 +117,9 @@ int MoveKeys(Session& session, const MoveKeysArguments& arguments) {
     (is_copied ? to_copy : others).push_back(std::move(one));
   }
   if (!arguments.dry_run) {
-    status = ConfirmDeletedKeys(session, arguments, arguments.back ? keys->in_cairn : keys->in_old, to_copy);
+    status = ConfirmDoubtfulKeys(session, arguments, *keys, to_copy);
     if (!status.ok()) return session.Fail(status);
-    status = WriteKeys(session, sides, *keys, arguments.back, to_copy, *std::move(records));
+    status = CopyKeys(session, sides, *keys, arguments.back, to_copy, *std::move(records));
     if (!status.ok()) return FailBridge(session, sides, status);
   }
   if (session.json()) {

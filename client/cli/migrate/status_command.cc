@@ -79,11 +79,10 @@ int ShowMove(Session& session, const BridgeArguments& arguments) {
   std::set<std::string> problems = ProblemsOfServices(sides, ends->selection);
   absl::StatusOr<KeysInStatus> keys = ReviewKeysOfMove(sides, arguments);
   if (!keys.ok()) {
+    const std::string next_step = NextStepOfMove(sides, keys.status());
     problems.insert(absl::StrCat(keys.status().message(),
-                                 ", so a key may differ, or a lock have a holder on each side",
-                                 absl::IsPermissionDenied(keys.status())
-                                     ? ". Grant read on them, or choose keys with --only-keys or --no-keys"
-                                     : ""));
+                                 ". So a key may differ, or a lock may have a holder on each side",
+                                 next_step.empty() ? "" : ": ", next_step));
     keys = KeysInStatus();
   }
   const size_t bridges = bridge::LivePulses(sides.in_cairn, sides.bridge).size();

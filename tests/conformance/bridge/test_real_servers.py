@@ -143,7 +143,6 @@ def test_consul_with_a_rate_limit_and_the_documented_rights(consul, move_from, t
         server.put(f"s{number}", "10.0.0.1")
     server.api().put("kv/config/a", "1")
     move.run("keys", login)
-    move.new.put("web", "10.0.1.1")
     root = move.cluster.root
     move.cluster.enable()
     add_user(root, "bridge", ("READ", b"\0", b"\0"))
@@ -152,6 +151,7 @@ def test_consul_with_a_rate_limit_and_the_documented_rights(consul, move_from, t
     (tmp_path / "cairn.token").write_text(fixed_token(root, "bridge"))
     move.cairn = Cairn(*move.cairn.command, "--token-file", tmp_path / "cairn.token")
     move.new.headers = {"X-Consul-Token": fixed_token(root, "root")}
+    move.new.put("web", "10.0.1.1")
 
     bridge = move.start_bridge(login)
     wait_until(lambda: len(move.new.services()) == 202, SECONDS, "the copies", every=0.5)
@@ -185,6 +185,12 @@ def test_consul_hides_nothing_unnoticed(consul, move_from, tmp_path):
     for lacking, code in (("node", 1), ("key", 3)):
         login, _ = token_file(server, tmp_path, lacking, (RIGHTS | {lacking: ""}).values())
         assert f"may not read all {lacking}s" in move.run("status", login, code=code)
+
+    server.api().put("kv/vault/a", "1")
+    move.run("keys", token_file(server, tmp_path, "all", RIGHTS.values())[0])
+    denied, _ = token_file(server, tmp_path, "denied", [*RIGHTS.values(), 'key_prefix "vault/" { policy = "deny" }'])
+    assert "HTTP 403" in move.run("keys", denied, "--yes", code=1)
+    move.run("status", denied, "--except-keys", "vault/")
 
     login, policy = token_file(server, tmp_path, "bridge", RIGHTS.values())
     bridge = move.start_bridge(login, settle="1s")

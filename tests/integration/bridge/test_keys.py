@@ -62,7 +62,7 @@ def test_a_change_in_consul_is_named_and_copied_and_one_on_both_sides_stays(move
     assert [values(move.new)[key] for key in ("consul", "same", "both")] == ["4", "4", "3"]
     move.run("status")
     move.run("finish")
-    run_offered_command(move, move.run("finish", "--back", code=1) + " ", code=None)
+    assert "--back" in move.run("finish", "--back", code=1)
     move.run("keys", "--back", "--yes")
     assert values(move.old) == values(move.new)
     move.run("finish", "--back")
@@ -70,14 +70,52 @@ def test_a_change_in_consul_is_named_and_copied_and_one_on_both_sides_stays(move
 
 def test_keys_of_a_plain_import_are_overwritten_only_if_nothing_else_has_written_them(move):
     for side in (move.old, move.new):
-        put(side, imported="1", edited="1")
+        put(side, imported="1", equal="1", edited="1")
     put(move.new, edited="2", own="2")
     put(move.old, own="1", late="1")
     move.start_bridge()
     put(move.new, late="2")
     put(move.old, imported="3", edited="3", late="3")
     run_offered_command(move, move.run("status", code=3), code=3)
-    assert values(move.new) == {"imported": "3", "edited": "2", "own": "2", "late": "2"}
+    assert values(move.new) == {"imported": "3", "equal": "1", "edited": "2", "own": "2", "late": "2"}
+
+
+def test_a_key_that_may_be_cairns_own_or_older_in_consul_needs_a_yes(move):
+    put(move.new, own="cairn's")
+    for value in "12":
+        put(move.old, own=value)
+    assert "may be its own" in move.run("keys", code=None) and values(move.new) == {"own": "cairn's"}
+    move.run("keys", "--yes")
+    put(move.new, later="cairn's")
+    for value in "12":
+        put(move.old, later=value)
+    move.run("keys", "--yes", code=3)
+    assert values(move.new) == {"own": "2", "later": "cairn's"}
+    # After a restore of Consul, a key's index is below the recorded one.
+    record = move.new.api().ask("GET", "kv/cairn-bridge/consul/app/own?raw").text
+    move.new.api().put("kv/cairn-bridge/consul/app/own", record + "000")
+    put(move.old, own="1")
+    assert "seems to be restored" in move.run("keys", code=None) and values(move.new)["own"] == "2"
+
+
+def test_odd_names_cross_or_are_named(move):
+    move.new.api().put(
+        "txn", [{"KV": {"Verb": "set", "Key": key, "Value": "MQ=="}} for key in ("app/a//b", "app/a\tb")]
+    )
+    move.run("keys", "--back")
+    assert values(move.old) == values(move.new) == {"a//b": "1", "a\tb": "1"}
+    move.old.api().put("kv/app/lat%E9in", "1")
+    assert "is not UTF-8" in move.run("keys", code=1)
+    move.run("status", "--except-keys", "app/lat")
+
+
+def test_a_lock_with_an_equal_value_holds_up_the_end_and_a_name_must_be_given(move):
+    put(move.old, lock="")
+    move.run("keys", "--name", "dc1")
+    move.start_bridge("--name", "dc1").terminate()
+    assert "pass --name" in move.run("keys", code=1)
+    assert move.old.api().acquire("app/lock", move.old.api().session(TTL="600s"))
+    assert "held as a lock in Consul" in move.run("finish", "--name", "dc1", code=1)
 
 
 def test_a_held_lock_is_not_copied_and_holds_up_only_the_end(move):

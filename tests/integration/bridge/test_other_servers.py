@@ -111,6 +111,7 @@ def test_each_eureka_server_gets_the_copies_also_after_it_was_away(move_from):
     bridge.terminate()
     second.add("copy-forgotten", app="WEB", metadata={"cairn-bridge": "eureka"})
     second.add("only-here")
+    assert ("db", "not moved") in [(one["service"], one["state"]) for one in move.status()["services"]]
     assert "only Eureka has healthy instances of db" in move.run("finish", code=1)
     del second.instances["only-here"]
     move.run("finish")

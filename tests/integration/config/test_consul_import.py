@@ -109,6 +109,27 @@ def test_an_export_with_other_names_as_a_shell_has_saved_it(cairn, cluster, tmp_
     assert spring_reads(cluster, encoding, "shop", "prod") == {"a": r"\u00fc", "b": "2"}
 
 
+def test_yaml_has_the_values_of_springs_reader_and_a_hyphen_needs_the_profiles(cairn, cluster):
+    document = "a: 010\nb: 1_000\nc: off\nd: '010'\nm: {'[x.y]': 1}\nlist: []\n---\ne: 1.10"
+    keys = export_of({"order-service.yml": document, "order-service-prod.yml": "e: 2"})
+    command = ["config", "import", "hyphen", "-", "--keys=config/", "--profile-separator=-"]
+    assert "--profile prod" in cairn(*command, stdin=keys, code=2)
+    cairn(*command, "--profile=prod", stdin=keys)
+    items = {one["key"]: one["value"] for one in cairn.json("config", "get", "hyphen/default/order-service")["items"]}
+    assert items == {"a": "8", "b": "1000", "c": "false", "d": "010", "m[x.y]": "1", "list": "", "e": "1.1"}
+    assert "hyphen/prod/order-service" in cairn("config", "list")
+
+
+def test_a_value_that_was_needed_to_win_does_not_stay_unnoticed(cairn, cluster):
+    command = ["config", "import", "again", "-", "--keys=config/"]
+    cairn(*command, stdin=export_of({"shop/pool": "1", "application,prod/pool": "9"}))
+    cairn("config", "set", "again/prod/shop", "by-hand", "1")
+    keys = export_of({"shop/pool": "2", "application,prod/other": "9"})
+    assert "again/prod/shop keeps pool" in cairn(*command, stdin=keys)
+    cairn(*command, "--replace", stdin=keys)
+    assert spring_reads(cluster, "again", "shop", "prod") == {"pool": "2", "other": "9", "by-hand": "1"}
+
+
 def test_a_prefix_becomes_one_namespace_or_its_draft(cairn):
     command = ["config", "import", "one/prod/shop", "-", "--keys", "config/shop"]
     cairn(*command, stdin=export_of({"shop/db/pool": "5", "shop/old": "1", "other/a": "1"}))
@@ -137,6 +158,7 @@ def test_more_keys_than_one_page(cairn, cluster):
         (export_of({"shop/a": "1"}), ["--layout=files"], "config/shop/a"),
         (export_of({"cart/a": "1", "shop/a/b": "1", "shop/a.b": "2"}), [], "both set a.b"),
         (export_of({"cart.yml": "a: 1", "shop.yml": "a: [1"}), [], "config/shop.yml cannot be read"),
+        (export_of({"shop.yml": "a: 1\n---\nspring.config.activate.on-profile: b"}), [], "profile's own key"),
         (export_of({"shop,default/a": "1"}), [], "profile default"),
         (export_of({"shop/a": "1"}), ["--secret=*pasword"], "matches no whole key"),
         (export_of({"cart/a": "1", "shop,a b/a": "1"}), [], "config/shop,a b/"),
