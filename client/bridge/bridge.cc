@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <condition_variable>
+#include <memory>
 #include <mutex>
 #include <random>
 #include <set>
@@ -80,7 +81,7 @@ class Bridge {
   // `mutex_` guards all but the registry.
   struct Side {
     Registry& registry;
-    Listing listing = {};
+    std::shared_ptr<const Listing> listing = std::make_shared<const Listing>();
     absl::Status read = {};
     // The list proves that an instance is gone only after this time.
     absl::Time trusted_from = absl::InfiniteFuture();
@@ -108,7 +109,7 @@ class Bridge {
     for (Side* side : {&old_, &cairn_}) {
       if (status.ok()) status = CheckIsNotCairn(*side);
       if (!status.ok()) break;
-      const Instance* anchor = FindAnchor(side->listing, name_, side == &cairn_);
+      const Instance* anchor = FindAnchor(*side->listing, name_, side == &cairn_);
       status = side->registry.Register(NewAnchor(name_, move_id_, side->registry, OtherThan(*side).registry,
                                                  anchor == nullptr ? absl::Now() : SinceOf(*anchor)));
       if (!status.ok()) status = side->registry.Failure("write to", status);
@@ -119,7 +120,7 @@ class Bridge {
 
   // Two addresses can lead to one registry. Its first list would then have our own pulse.
   absl::Status CheckIsNotCairn(const Side& side) {
-    if (&side == &cairn_ || FindAnchor(side.listing, name_, /*of_cairn=*/false) != nullptr)
+    if (&side == &cairn_ || FindAnchor(*side.listing, name_, /*of_cairn=*/false) != nullptr)
       return absl::OkStatus();
     const absl::StatusOr<Listing> listing = side.registry.Read();
     if (!listing.ok() || LivePulses(*listing, name_).empty()) return listing.status();
@@ -133,15 +134,15 @@ class Bridge {
       Log(list.ok() ? name + " answers again"
                     : absl::StrCat("cannot read ", name,
                                    ", so all copies stay as they are: ", list.status().message()));
-    const bool was_interrupted = !side.read.ok() || (list.ok() && list->server != side.listing.server);
+    const bool was_interrupted = !side.read.ok() || (list.ok() && list->server != side.listing->server);
     side.read = list.status();
     if (!list.ok()) return;
     for (const auto& [service, reason] : list->unseen) {
-      if (!side.listing.unseen.contains(service) && (service.empty() || options_.selection.has(service)))
+      if (!side.listing->unseen.contains(service) && (service.empty() || options_.selection.has(service)))
         Log(reason);
     }
-    side.listing = *std::move(list);
-    const Instance* anchor = FindAnchor(side.listing, name_, &side == &cairn_);
+    side.listing = std::make_shared<const Listing>(*std::move(list));
+    const Instance* anchor = FindAnchor(*side.listing, name_, &side == &cairn_);
     const absl::Time since = anchor == nullptr ? absl::InfinitePast() : SinceOf(*anchor);
     const absl::Time former = std::exchange(side.anchor_since, since);
     // A second bridge may have registered a new anchor already.
@@ -171,7 +172,8 @@ class Bridge {
     uint64_t seen_version = 0, seen_doubts = 0, seen_source_doubts = 0;
     absl::Time anchor_written_at = SteadyNow();
     bool has_more = true, is_at_rest = false;
-    Listing planned_from, planned_to;
+    std::shared_ptr<const Listing> planned_from = std::make_shared<const Listing>(),
+                                   planned_to = planned_from;
     std::set<std::string> unfinished;  // the services that have had writes in the last plan
     while (!stop_) {
       std::unique_lock lock(mutex_);
@@ -181,7 +183,9 @@ class Bridge {
       seen_version = version_;
       has_more = is_at_rest = false;
       if (!source.read.ok() || !target.read.ok()) continue;
-      const Listing from = source.listing, to = target.listing;
+      const auto from_before = std::exchange(planned_from, source.listing),
+                 to_before = std::exchange(planned_to, target.listing);
+      const Listing &from = *planned_from, &to = *planned_to;
       const auto earlier =
           std::tuple(rules.trusts_source, rules.source_has_anchor, seen_source_doubts, seen_doubts);
       rules.trusts_source = SteadyNow() >= source.trusted_from;
@@ -202,8 +206,8 @@ class Bridge {
           Log(absl::StrCat("cannot register the bridge in ", target.registry.name(), ": ", status.message()));
       }
       std::set<std::string> names = std::exchange(unfinished, {});
-      AddChangedServices(std::exchange(planned_from, from), from, &names);
-      AddChangedServices(std::exchange(planned_to, to), to, &names);
+      if (from_before != planned_from) AddChangedServices(*from_before, from, &names);
+      if (to_before != planned_to) AddChangedServices(*to_before, to, &names);
       AddWaitingServices(memory, &names);
       const bool plans_all = (rules.source_can_list_a_part && !names.empty()) ||
                              earlier != std::tuple(rules.trusts_source, rules.source_has_anchor,
@@ -283,7 +287,7 @@ class Bridge {
       if (SteadyNow() - last < period) continue;
       last = std::max(last + period, SteadyNow() - period);
       std::unique_lock lock(mutex_);
-      const Listing listing = old_.read.ok() ? old_.listing : Listing();
+      const Listing listing = old_.read.ok() ? *old_.listing : Listing();
       lock.unlock();
       std::vector<const Instance*> marked;
       listing.ForEach([&](const Instance& instance) {
@@ -304,7 +308,7 @@ class Bridge {
     std::vector<std::string> problems;
     for (const Side* side : {&old_, &cairn_}) {
       if (!side->write_problem.empty()) problems.push_back(side->write_problem);
-      const std::vector<std::string> unseen = UnseenIn(side->listing, options_.selection);
+      const std::vector<std::string> unseen = UnseenIn(*side->listing, options_.selection);
       if (!unseen.empty()) problems.push_back(unseen.front());
     }
     return absl::StrJoin(problems, "; ");

@@ -145,12 +145,17 @@ class Consul final : public Registry {
   // A registration replaces its node's address, which an original on that node may use.
   absl::StatusOr<Listing> NoteTakenNodes(absl::StatusOr<Listing> listing) {
     if (!listing.ok()) return listing;
+    std::set<std::string> changed;
+    AddChangedServices(noted_, *listing, &changed);
     const std::scoped_lock lock(mutex_);
-    taken_nodes_.clear();
-    listing->ForEach([this](const Instance& instance) {
+    std::erase_if(taken_nodes_, [&changed](const auto& taken) { return changed.contains(taken.second); });
+    Listing part = PartOf(*listing, changed);
+    part.ForEach([this](const Instance& instance) {
       if (instance.is_original() && instance.node.starts_with(kCopyPrefix))
-        taken_nodes_.insert(absl::AsciiStrToLower(instance.node));
+        taken_nodes_.emplace(absl::AsciiStrToLower(instance.node), absl::AsciiStrToLower(instance.service));
     });
+    for (const std::string& name : changed) noted_.services.erase(name);
+    noted_.services.merge(part.services);
     return listing;
   }
 
@@ -165,9 +170,10 @@ class Consul final : public Registry {
   }
 
   ConsulReader reader_;
+  Listing noted_;  // by NoteTakenNodes()
   std::array<std::mutex, 64> node_locks_;
   std::mutex mutex_;
-  std::set<std::string> taken_nodes_;  // in lower case
+  std::multimap<std::string, std::string> taken_nodes_;  // each with a service on it, both in lower case
 };
 
 }  // namespace

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -67,9 +66,18 @@ Listing ListingOf(std::vector<Instance> instances) {
 }
 
 void AddChangedServices(const Listing& before, const Listing& after, std::set<std::string>* names) {
-  std::vector<decltype(Listing::services)::value_type> differing;
-  std::ranges::set_symmetric_difference(before.services, after.services, std::back_inserter(differing));
-  for (const auto& [name, instances] : differing) names->insert(name);
+  auto old = before.services.begin();
+  for (const auto& [name, instances] : after.services) {
+    // Equal objects have equal names, which spares most comparisons of names.
+    for (; old != before.services.end() && old->second != instances && old->first <= name; ++old)
+      names->insert(old->first);
+    if (old != before.services.end() && old->second == instances) {
+      ++old;
+    } else {
+      names->insert(name);
+    }
+  }
+  for (; old != before.services.end(); ++old) names->insert(old->first);
 }
 
 Listing PartOf(const Listing& listing, const std::set<std::string>& names) {
