@@ -97,6 +97,9 @@ void ServiceLosses::Learn(Service& service, const v1::Event& event, int64_t time
   const v1::ServiceEvent& change = event.service();
   const Loss loss{change.revision(), time_ms, event.is_surely_unplanned(), false,
                   change.kind() == v1::ServiceEvent::KIND_REMOVED};
+  // The leader's sum of a flood can arrive after later changes.
+  if (change.kind() == v1::ServiceEvent::KIND_FLOOD && change.revision() < service.revision) return;
+  service.revision = change.revision();
   const bool was_healthy = storage::IsHealthy(change.previous_state());
   const uint32_t healthy_before = std::exchange(service.healthy, change.healthy());
   // One pass a second is enough, also when thousands of instances fail together.

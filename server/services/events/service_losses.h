@@ -77,9 +77,9 @@ class ServiceLosses {
     // Healthy instances have stopped as planned at these times. Their return replaces no lost instance.
     std::vector<int64_t> vacancies;
     bool empty() const { return losses.empty() && starts.empty() && successors.empty(); }
-    uint32_t healthy = 0;  // after its last event
-    int64_t learned_ms = 0;
-    int64_t wanted_ms = 0;  // at any member
+    uint32_t healthy = 0;                  // after its last event
+    int64_t revision = 0, learned_ms = 0;  // of its last event
+    int64_t wanted_ms = 0;                 // at any member
   };
   struct Lookups {
     int64_t first_ms = 0;
