@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "server/api/consul/catalog/entry_list.h"
 #include "server/api/consul/catalog/filter_samples.h"
 #include "server/api/consul/catalog/read_routes.h"
 #include "server/api/consul/shared/consul_query.h"
@@ -29,19 +30,20 @@ ConsulJson CatalogServices(const ConsulView& view) {
   return ConsulObjectOf(services);
 }
 
-ConsulJson CatalogOfService(const ConsulView& view) {
-  ConsulJson json = ConsulJson::array();
+HttpResponse CatalogOfService(const ConsulView& view) {
+  EntryList list(view, "catalog/service", /*shows_node=*/true);
   VisitSelected(NamedServices(view), view, [&](const Instance& instance) {
     if (!HasConsulTags(instance, view.request)) return;
-    view.filter.AddIfTaken(CatalogServiceJson(instance, NodeJsonIn(view, instance)), &json);
+    list.Add(instance, [&] { return OneEntry(CatalogServiceJson(instance, NodeJsonIn(view, instance))); });
   });
-  return json;
+  return list.Answer();
 }
 
-ConsulJson CatalogNodes(const ConsulView& view) {
-  ConsulJson json = ConsulJson::array();
-  VisitNodes(view, [&](const Instance& node) { view.filter.AddIfTaken(NodeJsonIn(view, node), &json); });
-  return json;
+HttpResponse CatalogNodes(const ConsulView& view) {
+  EntryList list(view, "catalog/nodes", /*shows_node=*/true);
+  VisitNodes(view,
+             [&](const Instance& node) { list.Add(node, [&] { return OneEntry(NodeJsonIn(view, node)); }); });
+  return list.Answer();
 }
 
 ConsulJson CatalogOfNode(const ConsulView& view) {
@@ -65,15 +67,19 @@ void AddCatalogReads(HttpRouter& router, ConsulReader& reader) {
   reader.AddRead(router, "/v1/catalog/services", Rule::kServiceList, {.sample = CatalogServiceSample()},
                  CatalogServices);
   reader.AddChangedServices(router, "/v1/catalog/changed-services");
-  reader.AddRead(router, "/v1/catalog/service/*", Rule::kServiceRead,
-                 {.one_service = true, .nodes = NodesRead::kOfService, .sample = CatalogServiceSample()},
-                 CatalogOfService);
+  router.Add("GET", "/v1/catalog/service/*", Rule::kServiceRead,
+             reader.ReadHandler({.one_service = true,
+                                 .nodes = NodesRead::kOfService,
+                                 .sample = CatalogServiceSample(),
+                                 .may_show = HasAskedTags},
+                                CatalogOfService));
   // There is no service mesh, so no instance can be reached through one.
   reader.AddRead(router, "/v1/catalog/connect/*", Rule::kServiceRead,
                  {.one_service = true, .sample = CatalogServiceSample()},
                  [](const ConsulView&) { return ConsulJson::array(); });
-  reader.AddRead(router, "/v1/catalog/nodes", Rule::kServiceList,
-                 {.lists_caller = true, .nodes = NodesRead::kAll, .sample = NodeSample()}, CatalogNodes);
+  router.Add("GET", "/v1/catalog/nodes", Rule::kServiceList,
+             reader.ReadHandler({.lists_caller = true, .nodes = NodesRead::kAll, .sample = NodeSample()},
+                                CatalogNodes));
   const ConsulReader::ReadKind of_node{
       .of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = AgentServiceSample()};
   reader.AddRead(router, "/v1/catalog/node/*", Rule::kServiceList, of_node, CatalogOfNode);

@@ -384,6 +384,7 @@ absl::StatusOr<ConsulFilter> ConsulFilter::Parse(std::string_view text, const Co
   absl::StatusOr<Node> root = Parser(text, sample).Parse();
   if (!root.ok()) return root.status();
   ConsulFilter filter;
+  filter.text_ = text;
   filter.root_ = std::make_shared<const Node>(*std::move(root));
   return filter;
 }

@@ -15,6 +15,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
@@ -42,11 +43,13 @@ class ConsulFilter {
   void AddIfTaken(ConsulJson entry, ConsulJson* list) const;
   // Without looking at any.
   bool IsAll() const { return root_ == nullptr; }
+  const std::string& text() const { return text_; }
 
   struct Node;
 
  private:
   std::shared_ptr<const Node> root_;
+  std::string text_;
 };
 
 }  // namespace cairn::server

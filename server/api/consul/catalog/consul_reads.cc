@@ -48,9 +48,9 @@ ConsulJson ChangedServicesJson(const Registry& registry, storage::Revision after
 // One read: what was asked and how it is answered.
 struct ConsulReader::Read {
   // Makes the body and the status, on any thread.
-  HttpResponse Write(const InstanceSource& registry, bool has_auth, const Visible& visible) const {
+  HttpResponse Write(const InstanceSource& registry, bool has_auth, const Visible& visible, uint64_t rebuilds) const {
     HttpResponse response = compose(
-        {registry, options->datacenter, options->name, options->callers, has_auth, request, filter, visible});
+        {registry, options->datacenter, options->name, options->callers, has_auth, request, filter, visible, *parts, rebuilds});
     if (scope.service.empty()) return response;
     registry.Visit(scope, [&](const Instance& instance) {
       const bool is_degraded = instance.held() && visible.Service(scope.name_space, instance.service());
@@ -67,6 +67,8 @@ struct ConsulReader::Read {
   NodesRead nodes = NodesRead::kNone;
   Compose compose;
   ConsulFilter filter;
+  decltype(ReadKind::may_show) may_show = nullptr;
+  std::shared_ptr<RenderedParts> parts;
   bool of_caller = false;
   bool lists_caller = false;
   bool lists_changes = false;
@@ -157,6 +159,8 @@ void ConsulReader::BeginRead(const HttpRequest& request, const ReadKind& kind, c
   const bool may_select_nodes = !kind.of_caller && (HasQuery(request, "node-meta") || !query.filter.empty());
   if (may_select_nodes) read->nodes = kind.one_service ? NodesRead::kOfService : NodesRead::kAll;
   read->compose = compose;
+  read->may_show = kind.may_show;
+  read->parts = parts_;
   read->lists_caller = kind.lists_caller;
   read->lists_changes = kind.lists_changes;
   read->of_caller = kind.of_caller;
@@ -303,11 +307,22 @@ void ConsulReader::VisitInputs(const Read& read, const std::function<bool(const 
         return !instance.held();
       });
     }
-  } else if (!read.scope.service.empty()) {
+  } else if (!read.scope.service.empty() || read.may_show != nullptr) {
+    const auto is_needed = [&read](const Instance& instance) {
+      return read.may_show == nullptr || instance.held() || read.may_show(read.request, instance);
+    };
     // An answer repeats the node's record for each instance on that node.
     registry.Visit(read.scope, [&](const Instance& instance) {
+      if (!is_needed(instance)) return true;
       registry.VisitNode(kConsulNodes, NodeOf(instance), one);
       return one(instance);
+    });
+    if (!read.scope.service.empty()) return;
+    // The right on one of its services shows a node.
+    registry.Visit({kConsulNodes, ""}, [&](const Instance& record) {
+      if (!is_needed(record)) return true;
+      for (const char* name_space : {"default", kConsulNodes}) registry.VisitNode(name_space, NodeOf(record), one);
+      return one(record);
     });
   } else {
     for (const char* name_space : {"default", kConsulNodes}) registry.Visit({name_space, ""}, one);
@@ -345,7 +360,7 @@ ConsulReader::Composition ConsulReader::Composed(const Due& due, const Visible& 
   if (const auto begun = composing_.find({question, due.index}); begun != composing_.end())
     return begun->second.answer;
   if (options_->worker != nullptr && IsLarge(read)) return ComposeOnWorker(due, visible, std::move(question));
-  HttpResponse response = read.Write(*options_->registry, options_->auth_table().enabled(), visible);
+  HttpResponse response = read.Write(*options_->registry, options_->auth_table().enabled(), visible, question.rebuilds);
   answers_.Put(std::move(question), due.index, response);
   return std::make_shared<ComposedAnswer>(ComposedAnswer{std::move(response)});
 }
@@ -369,9 +384,9 @@ ConsulReader::Composition ConsulReader::ComposeOnWorker(const Due& due, const Vi
   const auto response = std::make_shared<HttpResponse>();
   options_->worker->Run(
       caller, bytes,
-      [response, read = due.read, visible, has_auth = options_->auth_table().enabled(),
+      [response, read = due.read, visible, has_auth = options_->auth_table().enabled(), rebuilds = key.first.rebuilds,
        inputs = std::move(inputs)]() mutable {
-        *response = read->Write(InstanceSnapshot(std::move(inputs)), has_auth, visible);
+        *response = read->Write(InstanceSnapshot(std::move(inputs)), has_auth, visible, rebuilds);
         return absl::OkStatus();
       },
       [self = shared_from_this(), key = std::move(key), response](const absl::Status& status) {

@@ -42,6 +42,8 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
     bool lists_changes = false;
     NodesRead nodes = NodesRead::kNone;
     ConsulJson sample;  // of an entry, for ConsulFilter
+    // If it is false for an instance, the answer does not depend on that one. Null counts as true.
+    bool (*may_show)(const HttpRequest& request, const v1::Instance& instance) = nullptr;
   };
 
   explicit ConsulReader(ConsulOptionsPtr options) : options_(std::move(options)) {}
@@ -115,6 +117,7 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
   const std::shared_ptr<BlockingQueries> blocking_ = std::make_shared<BlockingQueries>(BlockingQueries{
       *options_->loop, *options_->registry, options_->revision, options_->age, options_->max_blocking});
   AnswerCache answers_;
+  const std::shared_ptr<RenderedParts> parts_ = std::make_shared<RenderedParts>();
   std::map<ComposingKey, Composing> composing_;
   std::deque<Due> due_;
   bool answering_ = false;  // AnswerSome is posted, or runs

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,11 +10,13 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
+#include "server/api/consul/catalog/entry_list.h"
 #include "server/api/consul/catalog/filter_samples.h"
 #include "server/api/consul/catalog/node_checks.h"
 #include "server/api/consul/catalog/read_routes.h"
 #include "server/api/consul/catalog/shown_checks.h"
 #include "server/api/consul/catalog/standbys.h"
+#include "server/api/consul/shared/consul_checks.h"
 #include "server/api/consul/shared/consul_query.h"
 #include "server/api/consul/shared/host_binding.h"
 #include "server/api/consul/shared/node_record.h"
@@ -70,35 +73,42 @@ HttpResponse ServiceHealth(const ConsulView& view) {
     return HttpResponse::Text(400, "Invalid value for ?passing: use true or false\n");
   }
   NodeChecks nodes(view.registry);
+  const auto json_of = [&](const Instance& instance) {
+    std::vector<ConsulJson> checks = ChecksWithNode(instance, nodes);
+    AddSerfHealth(instance, &checks, /*passes=*/!HasSilentHost(instance));
+    return ConsulJson{{"Node", NodeJson(view.registry, view.datacenter, instance)},
+                      {"Service", AgentServiceJson(instance, view.datacenter)},
+                      {"Checks", std::move(checks)}};
+  };
+  EntryList list(view, "health/service", /*shows_node=*/true);
   std::vector<HealthEntry> entries;
   VisitSelected(NamedServices(view), view, [&](const Instance& instance) {
     if (only_passing && instance.state() != v1::INSTANCE_STATE_PASSING) return;
     if (!HasConsulTags(instance, request)) return;
-    const bool node_passes = nodes.Of(NodeOf(instance)).passes;
-    if (only_passing && !node_passes) return;
-    std::vector<ConsulJson> checks = ChecksWithNode(instance, nodes);
-    AddSerfHealth(instance, &checks, /*passes=*/!HasSilentHost(instance));
-    ConsulJson json = {{"Node", NodeJson(view.registry, view.datacenter, instance)},
-                       {"Service", AgentServiceJson(instance, view.datacenter)},
-                       {"Checks", std::move(checks)}};
-    if (view.filter.IsAll() || view.filter.Takes(json))
-      entries.push_back({&instance, node_passes, std::move(json)});
+    RenderedParts::Text text = list.PartOf(instance, [&] { return OneEntry(json_of(instance)); });
+    if (text->empty()) return;
+    const bool node_passes = nodes.Passes(NodeOf(instance));
+    if (!only_passing || node_passes) entries.push_back({&instance, node_passes, std::move(text)});
   });
   MarkConsulStandbys(entries);
-  ConsulJson list = ConsulJson::array();
   for (HealthEntry& entry : entries) {
-    // The filter may reject the check that a standby has just got.
-    if (!entry.is_standby || (!only_passing && view.filter.Takes(entry.json)))
-      list.push_back(std::move(entry.json));
+    if (entry.is_standby && only_passing) continue;
+    if (HasOwnRank(entry)) {
+      const ConsulJson json = ShowRank(entry, json_of(*entry.instance));
+      // The filter may reject the check that a standby has just got.
+      if (entry.is_standby && !view.filter.Takes(json)) continue;
+      entry.text = std::make_shared<const std::string>(ConsulText(json));
+    }
+    list.Add(std::move(entry.text));
   }
-  return ConsulAnswer(list);
+  return list.Answer();
 }
 
-ConsulJson ChecksOfService(const ConsulView& view) {
-  ConsulJson json = ConsulJson::array();
+HttpResponse ChecksOfService(const ConsulView& view) {
+  EntryList list(view, "checks any", /*shows_node=*/false);
   VisitSelected(NamedServices(view), view,
-                [&](const Instance& service) { AddChecksIfTaken(ShownChecks(service), view.filter, &json); });
-  return json;
+                [&](const Instance& service) { list.Add(service, [&] { return ShownChecks(service); }); });
+  return list.Answer();
 }
 
 ConsulJson ChecksOfNode(const ConsulView& view) {
@@ -114,20 +124,29 @@ ConsulJson ChecksOfNode(const ConsulView& view) {
   return json;
 }
 
-ConsulJson ChecksInState(std::string_view state, const ConsulView& view) {
-  ConsulJson json = ConsulJson::array();
-  const auto add = [&](std::vector<ConsulJson> checks) {
+HttpResponse ChecksInState(const std::string& state, const ConsulView& view) {
+  const auto in_state = [&state](std::vector<ConsulJson> checks) {
     std::erase_if(checks,
-                  [state](const ConsulJson& check) { return state != "any" && check["Status"] != state; });
-    AddChecksIfTaken(std::move(checks), view.filter, &json);
+                  [&state](const ConsulJson& check) { return state != "any" && check["Status"] != state; });
+    return checks;
   };
-  if (state == "any" || state == "passing") {
-    VisitNodes(view, [&](const Instance& node) { add(NodeOwnChecks(view.registry, node)); });
+  const bool shows_passing = state == "any" || state == "passing";
+  EntryList of_nodes(view, "node checks " + state, /*shows_node=*/true),
+      of_instances(view, "checks " + state, /*shows_node=*/false);
+  const auto add = [&](const Instance& instance) {
+    if (shows_passing || MayHaveFailingCheck(instance))
+      of_instances.Add(instance, [&] { return in_state(ShownChecks(instance)); });
+  };
+  if (shows_passing) {
+    VisitNodes(view, [&](const Instance& node) {
+      of_nodes.Add(node, [&] { return in_state(NodeOwnChecks(view.registry, node)); });
+    });
   } else {
-    VisitSelected({kConsulNodes, ""}, view, [&](const Instance& record) { add(ShownChecks(record)); });
+    VisitSelected({kConsulNodes, ""}, view, add);
   }
-  VisitSelected({"default", ""}, view, [&](const Instance& service) { add(ShownChecks(service)); });
-  return json;
+  VisitSelected({"default", ""}, view, add);
+  of_nodes.Add(std::move(of_instances));
+  return of_nodes.Answer();
 }
 
 HttpResponse AgentHealth(const ConsulView& view, bool by_id) {
@@ -165,29 +184,36 @@ HttpResponse AgentHealth(const ConsulView& view, bool by_id) {
 
 void AddHealthReads(HttpRouter& router, ConsulReader& reader) {
   using NodesRead = ConsulReader::NodesRead;
-  router.Add(
-      "GET", "/v1/health/service/*", Rule::kServiceRead,
-      reader.ReadHandler({.one_service = true, .nodes = NodesRead::kOfService, .sample = HealthSample()},
-                         ServiceHealth));
+  router.Add("GET", "/v1/health/service/*", Rule::kServiceRead,
+             reader.ReadHandler({.one_service = true,
+                                 .nodes = NodesRead::kOfService,
+                                 .sample = HealthSample(),
+                                 .may_show = HasAskedTags},
+                                ServiceHealth));
   // There is no service mesh, so no instance can be reached through one.
   for (const char* path : {"/v1/health/connect/*", "/v1/health/ingress/*"}) {
     reader.AddRead(router, path, Rule::kServiceRead, {.one_service = true, .sample = HealthSample()},
                    [](const ConsulView&) { return ConsulJson::array(); });
   }
-  reader.AddRead(router, "/v1/health/checks/*", Rule::kServiceRead,
-                 {.one_service = true, .sample = CheckSample()}, ChecksOfService);
+  router.Add("GET", "/v1/health/checks/*", Rule::kServiceRead,
+             reader.ReadHandler({.one_service = true, .sample = CheckSample()}, ChecksOfService));
   reader.AddRead(router, "/v1/health/node/*", Rule::kServiceList,
                  {.of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
                  ChecksOfNode);
   // These two states include serfHealth of the caller's node.
-  for (const std::string_view state : {"any", "passing"}) {
-    reader.AddRead(router, "/v1/health/state/" + std::string(state), Rule::kServiceList,
-                   {.lists_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-                   [state](const ConsulView& view) { return ChecksInState(state, view); });
+  for (const std::string state : {"any", "passing"}) {
+    router.Add("GET", "/v1/health/state/" + state, Rule::kServiceList,
+               reader.ReadHandler({.lists_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
+                                  [state](const ConsulView& view) { return ChecksInState(state, view); }));
   }
-  reader.AddRead(router, "/v1/health/state/*", Rule::kServiceList,
-                 {.nodes = NodesRead::kAll, .sample = CheckSample()},
-                 [](const ConsulView& view) { return ChecksInState(view.request.below, view); });
+  const auto may_fail = [](const HttpRequest& request, const Instance& instance) {
+    // A path with doubled slashes brings the other two states here.
+    return request.below == "any" || request.below == "passing" || MayHaveFailingCheck(instance);
+  };
+  router.Add(
+      "GET", "/v1/health/state/*", Rule::kServiceList,
+      reader.ReadHandler({.nodes = NodesRead::kAll, .sample = CheckSample(), .may_show = may_fail},
+                         [](const ConsulView& view) { return ChecksInState(view.request.below, view); }));
 
   for (const bool by_id : {true, false}) {
     const HttpHandler read = reader.ReadHandler(

@@ -1,5 +1,6 @@
 #include "server/api/consul/catalog/instance_snapshot.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -10,38 +11,52 @@ InstanceSnapshot::InstanceSnapshot(std::vector<CatalogInstancePtr> instances)
     : instances_(std::move(instances)) {
   for (const CatalogInstancePtr& stored : instances_) {
     const v1::Instance& one = stored->whole();
-    by_service_.try_emplace({one.namespace_(), one.service(), one.id()}, &one);
-    by_node_.try_emplace({one.namespace_(), NodeNameOf(one), one.service(), one.id()}, &one);
+    namespaces_[one.namespace_()].by_service.emplace_back(one.service(), &one);
+  }
+  const auto precedes = [](const Named& a, const Named& b) {
+    const int order = a.first.compare(b.first);
+    return order != 0 ? order < 0 : a.second->id() < b.second->id();
+  };
+  for (auto& [name, of_namespace] : namespaces_) {
+    std::vector<Named>& all = of_namespace.by_service;
+    // The catalog lists them in this order.
+    if (!std::ranges::is_sorted(all, precedes)) std::ranges::sort(all, precedes);
+    all.erase(std::ranges::unique(all, {}, &Named::second).begin(), all.end());
+  }
+}
+
+void InstanceSnapshot::VisitNamed(const std::vector<Named>& sorted, std::string_view name,
+                                  const std::function<bool(const v1::Instance&)>& visit) {
+  for (auto at = std::ranges::lower_bound(sorted, name, {}, &Named::first);
+       at != sorted.end() && at->first == name; ++at) {
+    if (!visit(*at->second)) return;
   }
 }
 
 void InstanceSnapshot::Visit(const RegistryScope& scope,
                              const std::function<bool(const v1::Instance&)>& visit) const {
-  if (scope.ignores_case && !scope.service.empty()) {
-    // Only a read of that service asks this way, so the snapshot holds little else.
-    for (const auto& [key, one] : by_service_) {
-      const bool is_in_scope =
-          one->namespace_() == scope.name_space && absl::EqualsIgnoreCase(one->service(), scope.service);
-      if (is_in_scope && !visit(*one)) return;
-    }
-    return;
-  }
-  for (auto at = by_service_.lower_bound({scope.name_space, scope.service, {}}); at != by_service_.end();
-       ++at) {
-    const v1::Instance& one = *at->second;
-    const bool is_in_scope =
-        scope.name_space.empty() ||
-        (one.namespace_() == scope.name_space && (scope.service.empty() || one.service() == scope.service));
-    if (!is_in_scope || !visit(one)) return;
+  const auto found = namespaces_.find(scope.name_space);
+  if (found == namespaces_.end()) return;
+  if (!scope.service.empty() && !scope.ignores_case)
+    return VisitNamed(found->second.by_service, scope.service, visit);
+  // Only a read of one service ignores the case, so the snapshot holds little else.
+  for (const auto& [service, one] : found->second.by_service) {
+    if ((scope.service.empty() || absl::EqualsIgnoreCase(one->service(), scope.service)) && !visit(*one))
+      return;
   }
 }
 
 void InstanceSnapshot::VisitNode(const std::string& name_space, const std::string& node,
                                  const std::function<bool(const v1::Instance&)>& visit) const {
-  for (auto at = by_node_.lower_bound({name_space, node, {}, {}}); at != by_node_.end(); ++at) {
-    const v1::Instance& one = *at->second;
-    if (one.namespace_() != name_space || NodeNameOf(one) != node || !visit(one)) return;
+  const auto found = namespaces_.find(name_space);
+  if (found == namespaces_.end()) return;
+  std::vector<Named>& by_node = found->second.by_node;
+  if (by_node.empty()) {
+    for (const auto& [service, one] : found->second.by_service) by_node.emplace_back(NodeNameOf(*one), one);
+    if (!std::ranges::is_sorted(by_node, {}, &Named::first))
+      std::ranges::stable_sort(by_node, {}, &Named::first);
   }
+  VisitNamed(by_node, node, visit);
 }
 
 }  // namespace cairn::server

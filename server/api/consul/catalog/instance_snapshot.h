@@ -10,7 +10,7 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "server/services/registry/catalog.h"
@@ -20,7 +20,8 @@ namespace cairn::server {
 
 class InstanceSnapshot final : public InstanceSource {
  public:
-  // Builds the indexes, so call it on the worker. An instance may be listed several times.
+  // Builds the indexes, so call it on the worker. An instance may be listed several times. A scope must name
+  // its namespace.
   explicit InstanceSnapshot(std::vector<CatalogInstancePtr> instances);
 
   void Visit(const RegistryScope& scope,
@@ -29,11 +30,17 @@ class InstanceSnapshot final : public InstanceSource {
                  const std::function<bool(const v1::Instance&)>& visit) const override;
 
  private:
-  using Text = std::string_view;
+  using Named = std::pair<std::string_view, const v1::Instance*>;
+  struct OfNamespace {
+    std::vector<Named> by_service;       // and then by id
+    mutable std::vector<Named> by_node;  // and then as `by_service`. It is made when it is first needed.
+  };
+
+  static void VisitNamed(const std::vector<Named>& sorted, std::string_view name,
+                         const std::function<bool(const v1::Instance&)>& visit);
 
   const std::vector<CatalogInstancePtr> instances_;
-  std::map<std::tuple<Text, Text, Text>, const v1::Instance*> by_service_;     // namespace, service, id
-  std::map<std::tuple<Text, Text, Text, Text>, const v1::Instance*> by_node_;  // namespace, node, service, id
+  std::map<std::string_view, OfNamespace> namespaces_;
 };
 
 }  // namespace cairn::server

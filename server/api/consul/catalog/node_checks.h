@@ -23,6 +23,8 @@ class NodeChecks {
     bool passes = true;  // all of them
   };
   const Found& Of(const std::string& node);
+  // As Of(node).passes, but most nodes need no JSON for it.
+  bool Passes(const std::string& node);
 
  private:
   const InstanceSource& registry_;

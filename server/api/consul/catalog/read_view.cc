@@ -1,9 +1,14 @@
 #include "server/api/consul/catalog/read_view.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
+#include <string_view>
 #include <utility>
+#include <vector>
 
+#include "absl/container/flat_hash_map.h"
+#include "server/api/consul/shared/consul_query.h"
 #include "server/api/consul/shared/node_record.h"
 #include "server/services/registry/nodes.h"
 
@@ -18,6 +23,10 @@ bool DescribesNodeBetter(const v1::Instance& instance, const v1::Instance& known
 
 }  // namespace
 
+bool HasAskedTags(const HttpRequest& request, const Instance& instance) {
+  return HasConsulTags(instance, request);
+}
+
 void VisitSelected(const RegistryScope& scope, const ConsulView& view, const ConsulVisitor& visit) {
   view.registry.Visit(scope, [&](const Instance& instance) {
     if (IsShown(view.registry, instance, view.visible) && HasNodeMeta(view.registry, instance, view.request))
@@ -27,17 +36,26 @@ void VisitSelected(const RegistryScope& scope, const ConsulView& view, const Con
 }
 
 void VisitNodes(const ConsulView& view, const ConsulVisitor& visit) {
-  std::map<std::string, const Instance*> nodes;
+  struct Known {
+    const Instance* instance;
+    bool is_final = false;  // It describes its node.
+  };
+  absl::flat_hash_map<std::string_view, Known> nodes;
   for (const char* name_space : {"default", kConsulNodes}) {
     VisitSelected({name_space, ""}, view, [&nodes](const Instance& instance) {
-      const auto [known, is_new] = nodes.try_emplace(NodeOf(instance), &instance);
-      if (!is_new && DescribesNodeBetter(instance, *known->second)) known->second = &instance;
+      const auto [known, is_new] = nodes.try_emplace(NodeNameOf(instance), Known{&instance});
+      Known& best = known->second;
+      if (is_new || best.is_final) return;
+      if (DescribesNodeBetter(instance, *best.instance)) best.instance = &instance;
+      best.is_final = DescribesNode(*best.instance);
     });
   }
   const Instance caller = InstanceOfNode(view.caller());
   if (IsShown(view.registry, caller, view.visible) && HasNodeMeta(view.registry, caller, view.request))
-    nodes.try_emplace(NodeOf(caller), &caller);
-  for (const auto& [name, instance] : nodes) visit(*instance);
+    nodes.try_emplace(NodeNameOf(caller), Known{&caller});
+  std::vector<std::pair<std::string_view, Known>> sorted(nodes.begin(), nodes.end());
+  std::ranges::sort(sorted, {}, &decltype(sorted)::value_type::first);
+  for (const auto& [name, known] : sorted) visit(*known.instance);
 }
 
 std::optional<Instance> NodeInPath(const ConsulView& view) {

@@ -11,6 +11,7 @@
 
 #include "server/api/consul/catalog/consul_filter.h"
 #include "server/api/consul/shared/node_lookup.h"
+#include "server/api/shared/rendered_parts.h"
 
 namespace cairn::server {
 
@@ -25,12 +26,15 @@ struct ConsulView {
   const HttpRequest& request;
   const ConsulFilter& filter;
   const Visible& visible;
+  RenderedParts& parts;
+  uint64_t rebuilds;  // Registry's
 };
 
 using ConsulVisitor = std::function<void(const v1::Instance& instance)>;
 
 // The services that the path names, in any case.
 inline RegistryScope NamedServices(const ConsulView& view) { return {"default", view.request.below, true}; }
+bool HasAskedTags(const HttpRequest& request, const v1::Instance& instance);
 // Visits the scope's visible instances whose nodes match ?node-meta.
 void VisitSelected(const RegistryScope& scope, const ConsulView& view, const ConsulVisitor& visit);
 // Visits one instance of each visible node that matches ?node-meta, by name. The caller's node always exists.

@@ -15,7 +15,7 @@ struct BestOfService {
   meaning::BestRank healthy;
 };
 
-ConsulJson StandbyCheckOf(const HealthEntry& entry) {
+ConsulJson StandbyCheckOf(const HealthEntry& entry, const ConsulJson& json) {
   const v1::Instance& instance = *entry.instance;
   return {{"Node", NodeOf(instance)},
           {"CheckID", "_standby:" + ServiceIdOf(instance)},
@@ -26,7 +26,7 @@ ConsulJson StandbyCheckOf(const HealthEntry& entry) {
            "healthy, but gets no calls while an instance with a better priority or a weight is healthy"},
           {"ServiceID", ServiceIdOf(instance)},
           {"ServiceName", instance.service()},
-          {"ServiceTags", entry.json["Service"]["Tags"]},
+          {"ServiceTags", json["Service"]["Tags"]},
           {"Type", "standby"},
           {"Definition", ConsulJson::object()},
           {"CreateIndex", instance.create_revision()},
@@ -56,11 +56,22 @@ void MarkConsulStandbys(std::vector<HealthEntry>& entries) {
     const bool passes = entry.instance->state() == v1::INSTANCE_STATE_PASSING;
     entry.is_standby =
         (passes ? best.passing : best.healthy).IsStandby(RankOfEntry(entry), entry.instance->held());
-    if (entry.is_standby) entry.json["Checks"].push_back(StandbyCheckOf(entry));
-    // Consul never has this weight, and nginx refuses a file with it.
-    if (meaning::WeightOf(*entry.instance) == 0 && !entry.is_standby)
-      entry.json["Service"]["Weights"]["Passing"] = 1;
   }
+}
+
+bool HasOwnRank(const HealthEntry& entry) {
+  return entry.is_standby ||
+         (storage::IsHealthy(entry.instance->state()) && meaning::WeightOf(*entry.instance) == 0);
+}
+
+ConsulJson ShowRank(const HealthEntry& entry, ConsulJson json) {
+  if (entry.is_standby) {
+    json["Checks"].push_back(StandbyCheckOf(entry, json));
+  } else {
+    // Consul never has the weight 0, and nginx refuses a file with it.
+    json["Service"]["Weights"]["Passing"] = 1;
+  }
+  return json;
 }
 
 }  // namespace cairn::server

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/api/consul/shared/consul_instance.h"
+#include "server/api/shared/rendered_parts.h"
 
 namespace cairn::server {
 
@@ -15,14 +16,19 @@ namespace cairn::server {
 struct HealthEntry {
   const v1::Instance* instance;
   bool node_passes;
-  ConsulJson json;
+  RenderedParts::Text text;
   bool is_standby = false;
 };
 
-// Gives each standby a critical check. An instance stands by only for another entry of the same service that
+// Sets `is_standby`. An instance stands by only for another entry of the same service that
 // is at least as healthy. A caller that selects by tags, or that drops warnings, thus never loses its last
 // instance.
 void MarkConsulStandbys(std::vector<HealthEntry>& entries);
+
+// Such an entry gets the result of ShowRank() instead of its text.
+bool HasOwnRank(const HealthEntry& entry);
+// Gives a standby a critical check, and any other instance a weight.
+ConsulJson ShowRank(const HealthEntry& entry, ConsulJson json);
 
 }  // namespace cairn::server
 

@@ -77,29 +77,35 @@ HttpResponse ShowKeys(const HttpRequest& request, const std::vector<ConsulRow>& 
   const std::vector<internal::ConsulEntry> entries = EntriesOf(rows);
   if (entries.empty()) return NotFound();
   if (HasQuery(request, "raw") && !HasQuery(request, "recurse")) return RawValue(entries.front());
-  ConsulJson json = ConsulJson::array();
-  for (const internal::ConsulEntry& entry : entries) json.push_back(KeyJson(entry));
-  return ConsulAnswer(json);
+  std::string list;
+  for (const internal::ConsulEntry& entry : entries) {
+    list.push_back(list.empty() ? '[' : ',');
+    AppendKeyJson(entry, &list);
+  }
+  list.push_back(']');
+  return ConsulAnswerOfText(std::move(list));
 }
 
 // ?keys: names alone; with a separator only up to the first one behind the prefix, each such name once.
 HttpResponse ShowNames(const HttpRequest& request, const std::vector<ConsulRow>& rows) {
   const std::string* separator = request.Query("separator");
   if (separator == nullptr) separator = request.Query("seperator");  // as older clients have it
-  ConsulJson json = ConsulJson::array();
-  std::string last;
+  std::string list;
+  std::string_view last;
   for (const ConsulRow& row : rows) {
-    std::string name = row.key;
+    std::string_view name = row.key;
     if (separator != nullptr && !separator->empty()) {
       const size_t at = name.find(*separator, request.below.size());
-      if (at != std::string::npos) name.resize(at + separator->size());
-      if (!json.empty() && name == last) continue;
+      if (at != std::string::npos) name = name.substr(0, at + separator->size());
+      if (!list.empty() && name == last) continue;
     }
-    json.push_back(name);
-    last = std::move(name);
+    list.push_back(list.empty() ? '[' : ',');
+    AppendConsulString(name, &list);
+    last = name;
   }
-  if (json.empty() && !request.below.empty()) return NotFound();
-  return ConsulAnswer(json);
+  if (list.empty() && !request.below.empty()) return NotFound();
+  list.append(list.empty() ? "[]" : "]");
+  return ConsulAnswerOfText(std::move(list));
 }
 
 }  // namespace

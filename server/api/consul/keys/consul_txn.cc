@@ -89,24 +89,21 @@ absl::Status ReadOp(const ConsulJson& json, ConsulOp* op) {
   return absl::OkStatus();
 }
 
-ConsulJson ResultJson(const internal::ConsulResult& result) {
-  ConsulJson json = {{"Results", nullptr}, {"Errors", nullptr}};
-  if (result.errors().empty()) {
-    json["Results"] = ConsulJson::array();
-    for (const internal::ConsulEntry& entry : result.entries())
-      json["Results"].push_back({{"KV", KeyJson(entry)}});
-    return json;
-  }
-  json["Errors"] = ConsulJson::array();
-  for (const internal::ConsulOpError& error : result.errors()) {
-    json["Errors"].push_back({{"OpIndex", error.op()}, {"What", error.what()}});
-  }
-  return json;
-}
-
 HttpResponse TxnResponse(const internal::ConsulResult& result) {
-  HttpResponse response = ConsulAnswer(ResultJson(result));
-  if (!result.errors().empty()) response.status = 409;
+  if (result.errors().empty()) {
+    std::string json = R"({"Results":[)";
+    for (const internal::ConsulEntry& entry : result.entries()) {
+      json.append(json.back() == '[' ? R"({"KV":)" : R"(,{"KV":)");
+      AppendKeyJson(entry, &json);
+      json.push_back('}');
+    }
+    json.append(R"(],"Errors":null})");
+    return ConsulAnswerOfText(std::move(json));
+  }
+  ConsulJson errors = ConsulJson::array();
+  for (const internal::ConsulOpError& error : result.errors()) errors.push_back({{"OpIndex", error.op()}, {"What", error.what()}});
+  HttpResponse response = ConsulAnswer({{"Results", nullptr}, {"Errors", std::move(errors)}});
+  response.status = 409;
   return response;
 }
 

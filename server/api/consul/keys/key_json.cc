@@ -6,19 +6,24 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "server/api/consul/shared/consul_query.h"
 #include "storage/tables/consul/consul_records.h"
 
 namespace cairn::server {
 
-ConsulJson KeyJson(const internal::ConsulEntry& entry) {
-  ConsulJson json = {
-      {"LockIndex", entry.lock_index()}, {"Key", entry.key()}, {"Flags", entry.flags()}, {"Value", nullptr}};
-  if (!entry.value().empty()) json["Value"] = absl::Base64Escape(entry.value());
-  if (!entry.session().empty()) json["Session"] = entry.session();
-  json["CreateIndex"] = entry.create_index();
-  json["ModifyIndex"] = entry.modify_index();
-  return json;
+void AppendKeyJson(const internal::ConsulEntry& entry, std::string* out) {
+  absl::StrAppend(out, R"({"LockIndex":)", entry.lock_index(), R"(,"Key":)");
+  AppendConsulString(entry.key(), out);
+  const char* quote = entry.value().empty() ? "" : "\"";
+  absl::StrAppend(out, R"(,"Flags":)", entry.flags(), R"(,"Value":)", quote,
+                  entry.value().empty() ? "null" : absl::Base64Escape(entry.value()), quote);
+  if (!entry.session().empty()) {
+    out->append(R"(,"Session":)");
+    AppendConsulString(entry.session(), out);
+  }
+  absl::StrAppend(out, R"(,"CreateIndex":)", entry.create_index(), R"(,"ModifyIndex":)", entry.modify_index(), "}");
 }
 
 std::vector<internal::ConsulEntry> EntriesOf(const std::vector<ConsulRow>& rows) {
@@ -27,6 +32,7 @@ std::vector<internal::ConsulEntry> EntriesOf(const std::vector<ConsulRow>& rows)
     if (row.space == storage::Space::kSystem) marks.emplace(row.key, &row.value);
   }
   std::vector<internal::ConsulEntry> entries;
+  entries.reserve(rows.size() - marks.size());
   for (const ConsulRow& row : rows) {
     if (row.space != storage::Space::kEtcd) continue;
     internal::ConsulEntry& entry = entries.emplace_back();
@@ -34,6 +40,7 @@ std::vector<internal::ConsulEntry> EntriesOf(const std::vector<ConsulRow>& rows)
     entry.set_value(*row.value.bytes);
     entry.set_create_index(row.value.create_revision.value());
     entry.set_modify_index(row.value.mod_revision.value());
+    if (marks.empty()) continue;
     const auto mark = marks.find(storage::ConsulMarkKey(row.key));
     if (mark == marks.end()) continue;
     internal::ConsulKeyMark parsed;

@@ -4,6 +4,7 @@
 #ifndef CAIRN_SERVER_API_CONSUL_KEYS_KEY_JSON_H_
 #define CAIRN_SERVER_API_CONSUL_KEYS_KEY_JSON_H_
 
+#include <string>
 #include <vector>
 
 #include "proto/internal/consul.pb.h"
@@ -13,7 +14,7 @@
 namespace cairn::server {
 
 // An empty value is null, as in Consul; `Session` is there only while the key is locked.
-ConsulJson KeyJson(const internal::ConsulEntry& entry);
+void AppendKeyJson(const internal::ConsulEntry& entry, std::string* out);
 
 // The keys among the rows of etcd's space, each with what its mark among the others says.
 std::vector<internal::ConsulEntry> EntriesOf(const std::vector<ConsulRow>& rows);

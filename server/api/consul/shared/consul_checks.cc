@@ -222,6 +222,15 @@ void RenameCheck(const Instance& known, const std::string& id, Instance* instanc
   CopyCheck(known, check, new_id, instance);
 }
 
+bool MayHaveFailingCheck(const Instance& instance) {
+  constexpr auto kPassing = cairn::v1::INSTANCE_STATE_PASSING;
+  if (instance.state() != kPassing || TtlStateOf(instance) != kPassing) return true;
+  for (const cairn::v1::CheckStatus& status : instance.check_status()) {
+    if (status.state() != kPassing) return true;
+  }
+  return !NodeMaintenanceOf(instance).empty();
+}
+
 std::vector<ConsulJson> ChecksJson(const Instance& instance) {
   std::vector<ConsulJson> all;
   ConsulJson tags = ConsulJson::array();

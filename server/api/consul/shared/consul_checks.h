@@ -49,6 +49,8 @@ void RenameCheck(const cairn::v1::Instance& known, const std::string& id, cairn:
 
 // All of the instance, as Consul shows them; first one that says so when a person has taken it out.
 std::vector<ConsulJson> ChecksJson(const cairn::v1::Instance& instance);
+// False only if all of those pass. It is far cheaper than ChecksJson().
+bool MayHaveFailingCheck(const cairn::v1::Instance& instance);
 
 // An instance with one of everything, for what filters may name.
 cairn::v1::Instance SampleOfConsul();

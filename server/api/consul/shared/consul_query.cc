@@ -93,9 +93,22 @@ void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms
   response->headers.emplace_back("X-Consul-LastContact", std::to_string(age_ms));
 }
 
-HttpResponse ConsulAnswer(const ConsulJson& json) {
-  HttpResponse response =
-      HttpResponse::Text(200, json.dump(-1, ' ', false, ConsulJson::error_handler_t::replace));
+std::string ConsulText(const ConsulJson& json) { return json.dump(-1, ' ', false, ConsulJson::error_handler_t::replace); }
+
+void AppendConsulString(std::string_view text, std::string* out) {
+  bool is_plain = true;
+  for (const char c : text) is_plain &= c >= ' ' && c <= '~' && c != '"' && c != '\\';
+  if (is_plain) {
+    out->append(1, '"').append(text).push_back('"');
+  } else {
+    out->append(ConsulText(text));
+  }
+}
+
+HttpResponse ConsulAnswer(const ConsulJson& json) { return ConsulAnswerOfText(ConsulText(json)); }
+
+HttpResponse ConsulAnswerOfText(std::string json) {
+  HttpResponse response = HttpResponse::Text(200, std::move(json));
   response.content_type = "application/json";
   return response;
 }
