@@ -159,7 +159,7 @@ class Eureka final : public Registry {
   absl::StatusOr<size_t> ReadList(std::optional<size_t> server) {
     const absl::StatusOr<Answer> answer =
         servers_->Ask({.path = "/apps", .time_limit = absl::Seconds(30), .server = server});
-    const absl::Status status = answer.ok() ? TakeList(*answer) : answer.status();
+    absl::Status status = answer.ok() ? TakeList(*answer) : answer.status();
     if (answer.ok()) server = answer->server;
     if (!server.has_value()) return status;
     const std::lock_guard lock(mutex_);

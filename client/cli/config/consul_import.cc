@@ -82,7 +82,7 @@ absl::StatusOr<KeyValues> ReadKeysOfExport(Session& session, const std::string& 
   constexpr size_t kExportBytes = 512 << 20;
   const absl::StatusOr<std::string> text = ReadTextInput(session, file, kExportBytes);
   if (!text.ok()) return text.status();
-  const absl::Status is_no_export = absl::InvalidArgumentError(
+  absl::Status is_no_export = absl::InvalidArgumentError(
       absl::StrCat(file == "-" ? "standard input" : file,
                    " is no whole output of consul kv export, which is a JSON list with key and value"));
   const Json entries = Json::parse(*text, nullptr, /*allow_exceptions=*/false);
