@@ -104,23 +104,29 @@ int ImportKeys(Session& session, const ImportArguments& arguments, const std::st
   const EditArguments& edit = arguments.edit;
   const bool is_tenant = edit.publication.name_space.find('/') == std::string::npos;
   if (is_tenant && (!arguments.prefix.empty() || !edit.draft.empty() || edit.publication.base.has_value())) {
-    return session.FailUsage(absl::InvalidArgumentError(
-        "a tenant's keys give several releases: leave out --prefix, --draft and --base, or name a whole namespace"));
+    return session.FailUsage(
+        absl::InvalidArgumentError("a tenant's keys give several releases: leave out --prefix, --draft and "
+                                   "--base, or name a whole namespace"));
   }
   ConsulLayout layout = arguments.layout;
-  if (layout.profile_separator.empty()) return session.FailUsage(absl::InvalidArgumentError("--profile-separator is empty"));
+  if (layout.profile_separator.empty())
+    return session.FailUsage(absl::InvalidArgumentError("--profile-separator is empty"));
   layout.profiles = absl::StrSplit(arguments.profile.value_or(""), ',', absl::SkipEmpty());
   if (!is_tenant && !layout.profiles.empty())
-    return session.FailUsage(absl::InvalidArgumentError("one folder of keys has no profiles: leave out --profile"));
+    return session.FailUsage(
+        absl::InvalidArgumentError("one folder of keys has no profiles: leave out --profile"));
   layout.prefix = prefix.empty() || prefix.ends_with('/') ? prefix : prefix + '/';
   const bool reads_cluster = arguments.file.empty();
-  const absl::StatusOr<KeyValues> keys =
-      reads_cluster ? ReadKeysOfCluster(session, layout.prefix) : ReadKeysOfExport(session, arguments.file, layout.prefix);
+  const absl::StatusOr<KeyValues> keys = reads_cluster
+                                             ? ReadKeysOfCluster(session, layout.prefix)
+                                             : ReadKeysOfExport(session, arguments.file, layout.prefix);
   if (!keys.ok()) return reads_cluster ? session.Fail(keys.status()) : session.FailUsage(keys.status());
-  const absl::StatusOr<ConsulPlan> plan = is_tenant ? PlanConsulKeys(*keys, layout) : PlanConsulFolder(*keys, layout);
+  const absl::StatusOr<ConsulPlan> plan =
+      is_tenant ? PlanConsulKeys(*keys, layout) : PlanConsulFolder(*keys, layout);
   if (!plan.ok()) return session.FailUsage(plan.status());
   for (const std::string& warning : plan->warnings) session.Note("warning: " + Printable(warning));
-  if (is_tenant) return ImportConsulPlan(session, edit.publication, *plan, arguments.replace, arguments.secret_patterns);
+  if (is_tenant)
+    return ImportConsulPlan(session, edit.publication, *plan, arguments.replace, arguments.secret_patterns);
   const ConsulItems& folder = plan->namespaces.begin()->second;
   return ImportItems(session, arguments, {folder.items, FileFormat::kProperties, {}});
 }
@@ -144,7 +150,8 @@ int Import(Session& session, const ImportArguments& arguments) {
     if (absl::Status old = RefuseOldCluster(session.client()); !old.ok()) return session.Fail(old);
   }
   if (arguments.keys.has_value()) return ImportKeys(session, arguments, *arguments.keys);
-  if (arguments.file.empty()) return session.FailUsage(absl::InvalidArgumentError("name a file or a folder, or pass --keys"));
+  if (arguments.file.empty())
+    return session.FailUsage(absl::InvalidArgumentError("name a file or a folder, or pass --keys"));
   std::error_code error;
   if (arguments.file != "-" && std::filesystem::is_directory(arguments.file, error))
     return ImportFolder(session, arguments);
@@ -173,15 +180,27 @@ int Import(Session& session, const ImportArguments& arguments) {
 
 void AddKeysOfImport(CLI::App& command, ImportArguments* arguments) {
   CLI::Option* keys = command.add_option("--keys", arguments->keys, "Import the keys with this prefix")
-                          ->type_name("PREFIX")->excludes("--format", "--search-paths");
+                          ->type_name("PREFIX")
+                          ->excludes("--format", "--search-paths");
   ConsulLayout& layout = arguments->layout;
-  command.add_option("--layout", layout.format, "For keys: Spring's format. Without it, both key-value and files count")
-      ->check(CLI::IsMember(kConsulFormats))->needs(keys);
-  command.add_option("--profile-separator", layout.profile_separator, "For keys: what stands between an application and its profile")
-      ->capture_default_str()->needs(keys);
-  command.add_option("--data-key", layout.data_key, "For keys: the one with the document")->capture_default_str()->needs(keys);
-  command.add_option("--default-context", layout.default_context, "For keys: the name that all applications share")
-      ->capture_default_str()->needs(keys);
+  command
+      .add_option("--layout", layout.format,
+                  "For keys: Spring's format. Without it, both key-value and files count")
+      ->check(CLI::IsMember(kConsulFormats))
+      ->needs(keys);
+  command
+      .add_option("--profile-separator", layout.profile_separator,
+                  "For keys: what stands between an application and its profile")
+      ->capture_default_str()
+      ->needs(keys);
+  command.add_option("--data-key", layout.data_key, "For keys: the one with the document")
+      ->capture_default_str()
+      ->needs(keys);
+  command
+      .add_option("--default-context", layout.default_context,
+                  "For keys: the name that all applications share")
+      ->capture_default_str()
+      ->needs(keys);
 }
 
 void AddImport(CLI::App& config, Action* action) {
@@ -194,7 +213,8 @@ void AddImport(CLI::App& config, Action* action) {
       "and lists JSON; null hides what parents have. Published only on top of what it was compared with.\n\n"
       "With a tenant and the folder of a Spring Config Server, it publishes each file whole, in the\n"
       "namespace of its application and profile. --secret then matches keys such as application.yml.\n\n"
-      "With a tenant and --keys, it reads the keys of Spring Cloud Consul Config, from the cluster or from a\n"
+      "With a tenant and --keys, it reads the keys of Spring Cloud Consul Config, from the cluster or from "
+      "a\n"
       "file of consul kv export. With a whole namespace, the prefix is one application's folder.\n\n"
       "Examples:\n"
       "  cairn config import acme config-repo/ --dry-run\n"

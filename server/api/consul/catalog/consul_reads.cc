@@ -48,9 +48,10 @@ ConsulJson ChangedServicesJson(const Registry& registry, storage::Revision after
 // One read: what was asked and how it is answered.
 struct ConsulReader::Read {
   // Makes the body and the status, on any thread.
-  HttpResponse Write(const InstanceSource& registry, bool has_auth, const Visible& visible, uint64_t rebuilds) const {
-    HttpResponse response = compose(
-        {registry, options->datacenter, options->name, options->callers, has_auth, request, filter, visible, *parts, rebuilds});
+  HttpResponse Write(const InstanceSource& registry, bool has_auth, const Visible& visible,
+                     uint64_t rebuilds) const {
+    HttpResponse response = compose({registry, options->datacenter, options->name, options->callers, has_auth,
+                                     request, filter, visible, *parts, rebuilds});
     if (scope.service.empty()) return response;
     registry.Visit(scope, [&](const Instance& instance) {
       const bool is_degraded = instance.held() && visible.Service(scope.name_space, instance.service());
@@ -321,7 +322,8 @@ void ConsulReader::VisitInputs(const Read& read, const std::function<bool(const 
     // The right on one of its services shows a node.
     registry.Visit({kConsulNodes, ""}, [&](const Instance& record) {
       if (!is_needed(record)) return true;
-      for (const char* name_space : {"default", kConsulNodes}) registry.VisitNode(name_space, NodeOf(record), one);
+      for (const char* name_space : {"default", kConsulNodes})
+        registry.VisitNode(name_space, NodeOf(record), one);
       return one(record);
     });
   } else {
@@ -343,8 +345,8 @@ bool ConsulReader::IsLarge(const Read& read) const {
 ConsulReader::Composition ConsulReader::Composed(const Due& due, const Visible& visible) {
   const Read& read = *due.read;
   if (read.lists_changes)
-    return std::make_shared<ComposedAnswer>(
-        ComposedAnswer{ConsulAnswer(ChangedServicesJson(*options_->registry, read.after, due.index, visible))});
+    return std::make_shared<ComposedAnswer>(ComposedAnswer{
+        ConsulAnswer(ChangedServicesJson(*options_->registry, read.after, due.index, visible))});
   std::string node =
       read.of_caller || read.lists_caller ? options_->callers.Of(read.request).node : std::string();
   // Callers whose nodes are in the catalog anyway share one answer.
@@ -360,7 +362,8 @@ ConsulReader::Composition ConsulReader::Composed(const Due& due, const Visible& 
   if (const auto begun = composing_.find({question, due.index}); begun != composing_.end())
     return begun->second.answer;
   if (options_->worker != nullptr && IsLarge(read)) return ComposeOnWorker(due, visible, std::move(question));
-  HttpResponse response = read.Write(*options_->registry, options_->auth_table().enabled(), visible, question.rebuilds);
+  HttpResponse response =
+      read.Write(*options_->registry, options_->auth_table().enabled(), visible, question.rebuilds);
   answers_.Put(std::move(question), due.index, response);
   return std::make_shared<ComposedAnswer>(ComposedAnswer{std::move(response)});
 }
@@ -384,8 +387,8 @@ ConsulReader::Composition ConsulReader::ComposeOnWorker(const Due& due, const Vi
   const auto response = std::make_shared<HttpResponse>();
   options_->worker->Run(
       caller, bytes,
-      [response, read = due.read, visible, has_auth = options_->auth_table().enabled(), rebuilds = key.first.rebuilds,
-       inputs = std::move(inputs)]() mutable {
+      [response, read = due.read, visible, has_auth = options_->auth_table().enabled(),
+       rebuilds = key.first.rebuilds, inputs = std::move(inputs)]() mutable {
         *response = read->Write(InstanceSnapshot(std::move(inputs)), has_auth, visible, rebuilds);
         return absl::OkStatus();
       },

@@ -101,7 +101,8 @@ HttpResponse TxnResponse(const internal::ConsulResult& result) {
     return ConsulAnswerOfText(std::move(json));
   }
   ConsulJson errors = ConsulJson::array();
-  for (const internal::ConsulOpError& error : result.errors()) errors.push_back({{"OpIndex", error.op()}, {"What", error.what()}});
+  for (const internal::ConsulOpError& error : result.errors())
+    errors.push_back({{"OpIndex", error.op()}, {"What", error.what()}});
   HttpResponse response = ConsulAnswer({{"Results", nullptr}, {"Errors", std::move(errors)}});
   response.status = 409;
   return response;

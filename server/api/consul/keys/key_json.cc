@@ -23,7 +23,8 @@ void AppendKeyJson(const internal::ConsulEntry& entry, std::string* out) {
     out->append(R"(,"Session":)");
     AppendConsulString(entry.session(), out);
   }
-  absl::StrAppend(out, R"(,"CreateIndex":)", entry.create_index(), R"(,"ModifyIndex":)", entry.modify_index(), "}");
+  absl::StrAppend(out, R"(,"CreateIndex":)", entry.create_index(), R"(,"ModifyIndex":)", entry.modify_index(),
+                  "}");
 }
 
 std::vector<internal::ConsulEntry> EntriesOf(const std::vector<ConsulRow>& rows) {

@@ -93,7 +93,9 @@ void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms
   response->headers.emplace_back("X-Consul-LastContact", std::to_string(age_ms));
 }
 
-std::string ConsulText(const ConsulJson& json) { return json.dump(-1, ' ', false, ConsulJson::error_handler_t::replace); }
+std::string ConsulText(const ConsulJson& json) {
+  return json.dump(-1, ' ', false, ConsulJson::error_handler_t::replace);
+}
 
 void AppendConsulString(std::string_view text, std::string* out) {
   bool is_plain = true;

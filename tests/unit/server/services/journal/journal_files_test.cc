@@ -88,6 +88,9 @@ TEST_F(JournalFilesTest, DamageAtAnyByteHidesOnlyTheRestOfOneSegment) {
   for (int i = 0; i < 20; ++i) Add(*files, JournalRecord::AUDIT);
   const std::string file = path_ + "/events/audit.1";
   const std::string whole = ReadWholeFile(file).bytes;
+  std::filesystem::remove(file);
+  Open();
+  const auto first_of_next_segment = static_cast<int64_t>(loaded_.front());
   for (size_t at = 0; at < whole.size(); at += 7) {
     std::string damaged = whole;
     damaged[at] = static_cast<char>(damaged[at] ^ 0x40);
@@ -96,7 +99,7 @@ TEST_F(JournalFilesTest, DamageAtAnyByteHidesOnlyTheRestOfOneSegment) {
     EXPECT_EQ(damaged_, 1U) << at;
     EXPECT_GE(loaded_.size(), 10U) << at;
     EXPECT_EQ(loaded_.back(), 20U) << at;
-    EXPECT_EQ(holes_.Of(1).revision, 11) << at;
+    EXPECT_EQ(holes_.Of(1).revision, first_of_next_segment) << at;
     EXPECT_TRUE(Read(*files, {.is_forward = true}).has_hole) << at;
   }
 }
