@@ -47,7 +47,7 @@ test_packages=(
 )
 toolchain_packages=(debootstrap systemd systemd-container zookeeper zookeeper-bin avahi-daemon avahi-utils dbus-daemon
   podman podman-compose runc netavark aardvark-dns iptables prometheus 'promtool | prometheus' prometheus-alertmanager
-  busybox-static libnss3-tools)
+  busybox-static libnss3-tools wrk dnsperf)
 # Go and Node from another source work too.
 command -v go >/dev/null || test_packages+=(golang-go)
 command -v node >/dev/null || build_packages+=(nodejs)

@@ -68,15 +68,17 @@ class GetConfig final : public Operation {
   bool Check(size_t, std::string_view reply) override { return reply.size() > kItems * 64; }
 };
 
-// Each place publishes to a namespace of its own, every item changed.
+// Each release changes all its items. Without `namespaces`, each place publishes to a namespace of its own.
 class Publish final : public Operation {
  public:
+  Publish(int items, uint64_t namespaces) : items_(items), namespaces_(namespaces) {}
+
   std::string_view path() const override { return kPublish; }
   bool Next(size_t place, std::string* message) override {
     v1::PublishRequest request;
-    request.set_namespace_(NamespaceOf(place));
+    request.set_namespace_(NamespaceOf(namespaces_ == 0 ? place : round_ % namespaces_));
     request.set_author("load");
-    AddItems(0, kItems, ++round_, request.mutable_edit());
+    AddItems(0, items_, ++round_, request.mutable_edit());
     return request.SerializeToString(message);
   }
   bool Check(size_t, std::string_view reply) override {
@@ -86,6 +88,8 @@ class Publish final : public Operation {
   }
 
  private:
+  const int items_;
+  const uint64_t namespaces_;
   uint64_t round_ = 0;
 };
 
@@ -194,7 +198,12 @@ absl::Status RunConfigGet(const Options& options, Meter& meter) {
 }
 
 absl::Status RunConfigPublish(const Options& options, Meter& meter) {
-  Publish publish;
+  Publish publish(kItems, 0);
+  return RunClosedLoop(options, meter, publish, options.operations > 0);
+}
+
+absl::Status RunConfigEdit(const Options& options, Meter& meter) {
+  Publish publish(1, options.keys);
   return RunClosedLoop(options, meter, publish, options.operations > 0);
 }
 

@@ -63,6 +63,7 @@ int main(int argc, char** argv) {
       {"fleet-etcd", RunFleet},
       {"config-get", RunConfigGet},
       {"config-publish", RunConfigPublish},
+      {"config-edit", RunConfigEdit},
       {"config-watch", RunConfigWatch},
       {"dns-srv", RunDnsSrv},
       {"xds-change", RunXdsChange},

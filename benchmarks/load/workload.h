@@ -58,6 +58,8 @@ absl::Status RunFleet(const Options& options, Meter& meter);
 absl::Status RunConfigGet(const Options& options, Meter& meter);
 // config-publish: releases of fifty items, all changed; each place has a namespace of its own.
 absl::Status RunConfigPublish(const Options& options, Meter& meter);
+// config-edit: releases of one item, into `keys` namespaces in turn.
+absl::Status RunConfigEdit(const Options& options, Meter& meter);
 // config-watch: `watchers` streams watch one namespace; `operations` releases of it that change one item, one
 // after the other.
 absl::Status RunConfigWatch(const Options& options, Meter& meter);
