@@ -210,6 +210,8 @@ void ConfigCatalog::BeginAt(Revision revision) {
   namespaces_.clear();
   children_.clear();
   changed_.clear();
+  indexes_ = {};
+  BeginEpoch();
   leftovers_.clear();
   protections_.clear();
   protections_revision_ = Revision();
@@ -257,6 +259,24 @@ bool ConfigCatalog::IsDeleted(std::string_view name) const {
 
 std::set<std::string> ConfigCatalog::TakeChanged() { return std::exchange(changed_, {}); }
 
+void ConfigCatalog::Index(const ConfigNamespace& name_space, bool add) {
+  if (!name_space.exists()) return;
+  const internal::ConfigHead& head = name_space.head;
+  const auto note = [add](auto& index, const auto& entry) {
+    if (add) {
+      index.insert(entry);
+    } else {
+      index.erase(entry);
+    }
+  };
+  const std::string_view name = name_space.name;
+  add ? ++indexes_.count : --indexes_.count;
+  if (name_space.rolling_out()) note(indexes_.rolling_out, name);
+  if (head.rollout().state() == cairn::v1::ROLLOUT_STATE_ABORTED) note(indexes_.aborted, name);
+  if (head.current() != 0 || name_space.rolling_out())
+    note(indexes_.newest, std::pair(-head.changed_revision(), name));
+}
+
 void ConfigCatalog::NoteParents(const ConfigNamespace& name_space, bool add) {
   for (const auto* parents : {&name_space.head.parents(), &name_space.head.target_parents()}) {
     for (const cairn::v1::ConfigParent& parent : *parents) {
@@ -271,8 +291,26 @@ void ConfigCatalog::NoteParents(const ConfigNamespace& name_space, bool add) {
   }
 }
 
+void ConfigCatalog::NoteInheritance(const ConfigNamespace& name_space, const internal::ConfigHead& next) {
+  constexpr size_t kMostNewChildren = 1'000;
+  const auto parents_of = [](const internal::ConfigHead& head) {
+    std::set<std::pair<std::string_view, uint64_t>> all;
+    for (const auto* parents : {&head.parents(), &head.target_parents()}) {
+      for (const cairn::v1::ConfigParent& parent : *parents)
+        all.emplace(parent.namespace_(), parent.release());
+    }
+    return all;
+  };
+  if (parents_of(name_space.head) == parents_of(next)) return;
+  // Nothing can inherit from a namespace that has no release.
+  if (name_space.head.oldest() != 0 || inheritance_.new_children.size() >= kMostNewChildren)
+    return BeginEpoch();
+  inheritance_.new_children.push_back(name_space.name);
+}
+
 void ConfigCatalog::PutHead(ConfigNamespace* name_space, std::string_view value, Revision revision) {
   internal::ConfigHead head = Parse<internal::ConfigHead>(value);
+  NoteInheritance(*name_space, head);
   NoteParents(*name_space, /*add=*/false);
   const bool same_rollout = name_space->head.rollout().id() == head.rollout().id();
   name_space->has_head = true;
@@ -297,6 +335,7 @@ bool ConfigCatalog::ApplyOutsideNamespaces(const storage::ConfigKey& key, const 
       if (value != nullptr) leftovers_.emplace(key.name_space);
       return true;
     case storage::ConfigKind::kProtection:
+      BeginEpoch();
       protections_.erase(std::string(key.name_space));
       if (value != nullptr) protections_.emplace(key.name_space, Parse<v1::ConfigProtection>(*value));
       return true;
@@ -328,12 +367,14 @@ void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, R
     found->second.name = found->first;
   }
   ConfigNamespace& name_space = found->second;
+  Index(name_space, /*add=*/false);
   switch (parsed.kind) {
     case storage::ConfigKind::kHead:
       changed_.insert(name_space.name);
       if (value != nullptr) {
         PutHead(&name_space, *value, revision);
       } else {
+        NoteInheritance(name_space, {});
         NoteParents(name_space, /*add=*/false);
         name_space.has_head = false;
         name_space.head.Clear();
@@ -366,6 +407,7 @@ void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, R
     default:
       break;
   }
+  Index(name_space, /*add=*/true);
   if (!name_space.has_head && name_space.drafts.empty() && name_space.totals.empty() &&
       name_space.canaries.serial() == 0) {
     namespaces_.erase(found);

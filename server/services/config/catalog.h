@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
 #include "proto/internal/config.pb.h"
@@ -124,6 +125,21 @@ class ConfigCatalog {
   const std::map<std::string, ConfigNamespace, std::less<>>& namespaces() const { return namespaces_; }
   // Namespaces of which a deletion has left something over.
   const std::set<std::string, std::less<>>& leftovers() const { return leftovers_; }
+  // These cover the namespaces that exist.
+  struct Indexes {
+    size_t count = 0;
+    std::set<std::string_view> rolling_out, aborted;  // by the state of their last rollout
+    absl::btree_set<std::pair<int64_t, std::string_view>>
+        newest;  // those with a release, by -changed_revision
+  };
+  const Indexes& indexes() const { return indexes_; }
+  // While the epoch stays, the protections and all parents stay as they are. Only new namespaces may have got
+  // parents.
+  struct Inheritance {
+    uint64_t epoch = 0;
+    std::vector<std::string> new_children;
+  };
+  const Inheritance& inheritance() const { return inheritance_; }
   // Those that have it for a parent.
   std::vector<std::string> ChildrenOf(const std::string& name) const;
   // As WatchConfigResponse.unknown_namespace.
@@ -153,7 +169,10 @@ class ConfigCatalog {
  private:
   const ConfigNamespace* FindHead(std::string_view name) const;
   void PutHead(ConfigNamespace* name_space, std::string_view value, storage::Revision revision);
+  void Index(const ConfigNamespace& name_space, bool add);
   void NoteParents(const ConfigNamespace& name_space, bool add);
+  void NoteInheritance(const ConfigNamespace& name_space, const internal::ConfigHead& next);
+  void BeginEpoch() { inheritance_ = {inheritance_.epoch + 1, {}}; }
   // Returns false if the record belongs to a ConfigNamespace.
   bool ApplyOutsideNamespaces(const storage::ConfigKey& key, const std::string_view* value,
                               storage::Revision revision);
@@ -163,6 +182,8 @@ class ConfigCatalog {
   std::map<std::string, ConfigNamespace, std::less<>> namespaces_;
   std::map<std::string, std::multiset<std::string>> children_;
   std::set<std::string> changed_;
+  Indexes indexes_;
+  Inheritance inheritance_;
   std::set<std::string, std::less<>> leftovers_;
   std::map<std::string, v1::ConfigProtection, std::less<>> protections_;
   storage::Revision protections_revision_;

@@ -18,7 +18,7 @@ EffectiveItems Lineage::Items(const Candidate& planned) const {
     if (release != nullptr) {
       release->ForEachItem(add);
     } else {
-      for (const auto& [key, item] : planned.items) add(*item);
+      for (const v1::ConfigItem* item : planned.items()) add(*item);
     }
   }
   std::erase_if(items, [](const auto& entry) { return entry.second.item->hidden(); });

@@ -16,6 +16,7 @@
 #include "server/services/config/schema/exact_number.h"
 #include "server/services/config/schema/json_schema.h"
 #include "server/services/config/schema/key_parts.h"
+#include "server/services/config/schema/key_schemas.h"
 #include "server/services/config/schema/schema_check.h"
 #include "server/services/config/schema/schema_view.h"
 #include "server/services/config/validation.h"
@@ -140,9 +141,41 @@ absl::Status CheckSpringMerges(const JsonSchema& schema, bool nests, const ItemL
       }));
 }
 
+// Any other value, and a hidden item, can change where the view puts its neighbours.
+std::optional<json> ScalarOf(const ConfigItem& item) {
+  if (item.hidden() || item.secret() || formats::IsSpringFile(item.key())) return std::nullopt;
+  formats::AliasBudget aliases;
+  absl::StatusOr<json> value =
+      ReadExactly(item.format(), item.value(), /*is_stored=*/item.release() != 0, &aliases);
+  if (!value.ok() || value->is_structured() || value->is_null() || value->is_discarded()) return std::nullopt;
+  return std::make_optional<json>(*std::move(value));
+}
+
+// True if the release differs from the accepted one only in a few values, which no rule can tell from the
+// former ones.
+bool KeepsVerdict(const JsonSchema& schema, const ReleaseToCheck& release) {
+  constexpr int kMostValues = 8;
+  if (!release.trusts_accepted || release.schema_is_new || release.items.size() != release.accepted.size())
+    return false;
+  int values = 0;
+  for (size_t at = 0; at < release.items.size(); ++at) {
+    const ConfigItem *former = release.accepted[at], *item = release.items[at];
+    if (former == item) continue;
+    if (++values > kMostValues || former->key() != item->key() ||
+        !std::ranges::equal(former->literal_dots(), item->literal_dots()))
+      return false;
+    const std::optional<json> before = ScalarOf(*former), after = ScalarOf(*item);
+    if (!before.has_value() || !after.has_value()) return false;
+    const auto schemas = SchemasOfKey(schema, item->key());
+    if (!schemas.has_value() || !AreJudgedAlike(*schemas, *before, *after)) return false;
+  }
+  return true;
+}
+
 absl::Status CheckNested(const ReleaseToCheck& release, std::vector<std::string>* warnings) {
   const SchemaOrStatus schema = ReadSchemaText(release.schema, !release.schema_is_new);
   if (!schema.ok()) return schema.status();
+  if (KeepsVerdict(**schema, release)) return absl::OkStatus();
   const absl::StatusOr<SchemaView> view = ViewRelease(**schema, release.items, /*nests=*/true);
   if (!view.ok()) return view.status();
   if (release.schema_is_new) WarnIfUnmatched(*view, release.items, warnings);

@@ -33,6 +33,8 @@ struct ReleaseToCheck {
   // The items of the current release, if that release passed this schema.
   std::vector<const cairn::v1::ConfigItem*> accepted;
   std::set<std::string_view> restored_keys = {};  // A rollback changes these stored items.
+  // If `accepted` is known to satisfy the schema, an edit of a few values may need no check of the others.
+  bool trusts_accepted = false;
 };
 
 // FAILED_PRECONDITION: the release breaks the schema. INVALID_ARGUMENT: a new item is malformed.

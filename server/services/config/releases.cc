@@ -1,5 +1,6 @@
 #include "server/services/config/releases.h"
 
+#include <algorithm>
 #include <iterator>
 #include <optional>
 
@@ -21,6 +22,23 @@ std::shared_ptr<const Record> Read(MemberKernel& kernel, const std::string& key)
   auto record = std::make_shared<Record>();
   if (!value.ok() || !value->has_value() || !record->ParseFromString(*(*value)->bytes)) return nullptr;
   return record;
+}
+
+size_t MemoryOf(const ReleaseContent& content) {
+  constexpr size_t kBytesOfParsedItem = 200;
+  size_t bytes = 0;
+  for (const internal::ConfigPartRef& part : content.record->parts())
+    bytes += part.bytes() + part.items() * kBytesOfParsedItem;
+  return bytes;
+}
+
+// The arena saves three allocations for each item.
+std::shared_ptr<const ConfigPart> ReadPart(MemberKernel& kernel, const std::string& key) {
+  const absl::StatusOr<std::optional<storage::TableValue>> value = kernel.store().FindSystem(key);
+  if (!value.ok() || !value->has_value()) return nullptr;
+  const auto arena = std::make_shared<google::protobuf::Arena>();
+  auto* part = google::protobuf::Arena::CreateMessage<ConfigPart>(arena.get());
+  return part->ParseFromString(*(*value)->bytes) ? std::shared_ptr<const ConfigPart>(arena, part) : nullptr;
 }
 
 }  // namespace
@@ -47,7 +65,7 @@ Releases::RecordPtr Releases::Record(const ReleaseName& name) {
 std::shared_ptr<const ConfigPart> Releases::Part(const std::string& name_space, uint64_t id) {
   std::weak_ptr<const ConfigPart>& known = parts_[{name_space, id}];
   if (std::shared_ptr<const ConfigPart> part = known.lock()) return part;
-  std::shared_ptr<const ConfigPart> part = Read<ConfigPart>(kernel_, storage::ConfigPartKey(name_space, id));
+  std::shared_ptr<const ConfigPart> part = ReadPart(kernel_, storage::ConfigPartKey(name_space, id));
   known = part;
   if (parts_.size() > parts_to_sweep_) {
     std::erase_if(parts_, [](const auto& entry) { return entry.second.expired(); });
@@ -65,7 +83,20 @@ std::shared_ptr<const ReleaseContent> Releases::Content(const ReleaseName& name)
     content->parts.push_back(Part(name.name_space, ref.id()));
     if (content->parts.back() == nullptr) return nullptr;
   }
+  Keep(content);
   return content;
+}
+
+// The next release shares most of its parts with this one, so an edit need not parse them again.
+void Releases::Keep(const std::shared_ptr<const ReleaseContent>& content) {
+  constexpr size_t kLeastBytes = 16 << 10, kMostBytes = 16 << 20;
+  const size_t bytes = MemoryOf(*content);
+  if (bytes < kLeastBytes) return;
+  const auto known = std::ranges::find(kept_, content->record, &ReleaseContent::record);
+  if (known != kept_.end()) return kept_.splice(kept_.begin(), kept_, known);
+  kept_.push_front(content);
+  for (kept_bytes_ += bytes; kept_bytes_ > kMostBytes; kept_.pop_back())
+    kept_bytes_ -= MemoryOf(*kept_.back());
 }
 
 std::shared_ptr<const ReleaseContent> Releases::WithSchema(const ReleaseName& name) {
@@ -86,6 +117,8 @@ void Releases::Forget() {
   records_.clear();
   records_bytes_ = 0;
   parts_.clear();
+  kept_.clear();
+  kept_bytes_ = 0;
 }
 
 }  // namespace cairn::server

@@ -1,5 +1,6 @@
 // Releases as they stand in the store, read when they are asked for. They never change, so what was read is
-// shared as long as somebody uses it; small records are kept beyond that.
+// shared as long as somebody uses it; small records and the large releases that were read last
+// are kept beyond that.
 //
 // A read of what is not in the store's memory waits for the disk: once for each part and member, mostly.
 //
@@ -8,6 +9,7 @@
 #define CAIRN_SERVER_SERVICES_CONFIG_RELEASES_H_
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -58,11 +60,15 @@ class Releases {
   void Forget();
 
  private:
+  void Keep(const std::shared_ptr<const ReleaseContent>& content);
+
   MemberKernel& kernel_;
   std::map<std::pair<std::string, uint64_t>, RecordPtr> records_;
   size_t records_bytes_ = 0;
   std::map<std::pair<std::string, uint64_t>, std::weak_ptr<const internal::ConfigPart>> parts_;
   size_t parts_to_sweep_ = 1024;
+  std::list<std::shared_ptr<const ReleaseContent>> kept_;  // The last one read comes first.
+  size_t kept_bytes_ = 0;
 };
 
 }  // namespace cairn::server

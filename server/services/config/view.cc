@@ -18,9 +18,14 @@ namespace {
 constexpr size_t kItemOverhead = 64;
 
 void AppendItem(const ConfigItem& item, const std::string* from, std::string* out) {
-  std::string message = item.SerializeAsString();
-  if (from != nullptr) storage::AppendBytesField(&message, ConfigItem::kFromFieldNumber, *from);
-  storage::AppendMessageField(out, cairn::v1::GetConfigResponse::kItemsFieldNumber, message);
+  const size_t own = item.ByteSizeLong();
+  std::string origin;
+  if (from != nullptr) storage::AppendBytesField(&origin, ConfigItem::kFromFieldNumber, *from);
+  out->push_back(static_cast<char>(storage::BytesTag(cairn::v1::GetConfigResponse::kItemsFieldNumber)));
+  storage::AppendVarint(out, own + origin.size());
+  out->resize(out->size() + own);
+  item.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(out->data() + out->size() - own));
+  if (from != nullptr) out->append(origin);
 }
 
 }  // namespace
@@ -29,7 +34,7 @@ ConfigView::ConfigView(std::string version, std::vector<std::shared_ptr<const Re
     : version_(std::move(version)),
       name_(version_.substr(0, version_.find('@'))),
       releases_(std::move(releases)) {
-  std::map<std::string_view, Item> nearest;
+  const auto key_of = [](const Item& item) { return std::string_view(item.item->key()); };
   for (const auto& release : releases_) {
     // The first is the namespace's own, unless it has no release.
     const bool own = release->name_space == name_;
@@ -38,14 +43,17 @@ ConfigView::ConfigView(std::string version, std::vector<std::shared_ptr<const Re
       published_ = revision;
       newest_source_ = release->name_space;
     }
-    release->ForEachItem([&](const ConfigItem& item) {
-      nearest.try_emplace(item.key(), Item{&item, own ? nullptr : &release->name_space});
-    });
+    const auto nearer = std::ssize(items_);
+    release->ForEachItem(
+        [&](const ConfigItem& item) { items_.push_back({&item, own ? nullptr : &release->name_space}); });
+    // The merge is stable, so the nearest item of each key comes first.
+    std::ranges::inplace_merge(items_, items_.begin() + nearer, {}, key_of);
   }
+  if (releases_.size() > 1) items_.erase(std::ranges::unique(items_, {}, key_of).begin(), items_.end());
+  std::erase_if(items_, [](const Item& item) { return item.item->hidden(); });
+  items_.shrink_to_fit();
   std::set<std::string> sources;
-  for (const auto& [key, item] : nearest) {
-    if (item.item->hidden()) continue;
-    items_.push_back(item);
+  for (const Item& item : items_) {
     bytes_ += kItemOverhead + storage::BytesOf(*item.item);
     if (item.item->secret()) sources.insert(SourceOf(item));
   }

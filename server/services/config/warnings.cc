@@ -105,11 +105,10 @@ std::string WasInClearWarning(const std::vector<std::string>& keys) {
 
 std::vector<std::string> SecretChangeWarnings(const Candidate& before, const Candidate& after) {
   std::vector<std::string> encrypted, hidden;
-  for (const auto& [key, item] : after.items) {
-    const v1::ConfigItem* former = before.Find(key);
+  for (const auto& [former, item] : ReplacedItems(before, after)) {
     if (former == nullptr) continue;
-    if (item->secret() && !former->value().empty()) encrypted.emplace_back(key);
-    if (former->secret() && item->hidden()) hidden.emplace_back(key);
+    if (item->secret() && !former->value().empty()) encrypted.push_back(item->key());
+    if (former->secret() && item->hidden()) hidden.push_back(item->key());
   }
   std::vector<std::string> warnings;
   if (!encrypted.empty()) warnings.push_back(WasInClearWarning(encrypted));

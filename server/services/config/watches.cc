@@ -541,6 +541,19 @@ cairn::v1::ConfigClientCounts ConfigWatches::CountClients(const ConfigNamespace&
   return counter.Take();
 }
 
+std::set<std::string> ConfigWatches::Suspects() const {
+  const std::vector<std::string> departed = departed_.namespaces();
+  std::set<std::string> names(departed.begin(), departed.end());
+  const auto has_rejected = [](const auto& watcher) {
+    return static_cast<const Client&>(*watcher.second).state == v1::CONFIG_CLIENT_STATE_REJECTED;
+  };
+  for (const auto& [name, group] : groups_) {
+    if (std::ranges::any_of(group->watchers, has_rejected))
+      names.insert(group->ancestry.begin(), group->ancestry.end());
+  }
+  return names;
+}
+
 ConfigWatches::ClientTotals ConfigWatches::CountAllClients() const {
   std::map<std::string, ClientCounter> counters;
   const auto counter_of = [&](const std::string& name) -> ClientCounter* {

@@ -79,7 +79,9 @@ class ConfigWatches final : public TableWatches {
 
   // How the clients of this member fare with the `current` release, which this member may not have yet.
   cairn::v1::ConfigClientCounts CountClients(const ConfigNamespace& name_space, uint64_t current) const;
-  // The same for all clients, each with the namespace that it watches. Counts only.
+  // Returns at least the namespaces for which CountClients() would show a rejection.
+  std::set<std::string> Suspects() const;
+  // The counts of all clients, each with the namespace that it watches. Counts only.
   struct ClientTotals {
     cairn::v1::ConfigClientCounts clients;
     uint32_t rejecting = 0;  // also those that have left a release that no client runs

@@ -14,7 +14,6 @@ using cairn::internal::ConfigDraftItem;
 using cairn::internal::ConfigDraftRecord;
 using cairn::internal::ConfigHead;
 using cairn::internal::ConfigLeftover;
-using cairn::internal::ConfigPart;
 using cairn::internal::ConfigReleaseRecord;
 using cairn::internal::ConfigTotals;
 
@@ -72,14 +71,14 @@ void ConfigTables::DeleteRelease(uint64_t number) {
   txn_->Delete(Space::kSystem, ConfigReleaseKey(name_space_, number));
 }
 
-ConfigPart ConfigTables::Part(uint64_t id) const {
-  std::optional<ConfigPart> part = Find<ConfigPart>(txn_, ConfigPartKey(name_space_, id));
+std::shared_ptr<const std::string> ConfigTables::Part(uint64_t id) const {
+  const std::optional<TableValue> part = txn_->Get(Space::kSystem, ConfigPartKey(name_space_, id));
   CAIRN_CHECK(part.has_value()) << "a release lists part " << id << ", which is not there";
-  return *std::move(part);
+  return part->bytes;
 }
 
-void ConfigTables::PutPart(uint64_t id, const ConfigPart& part) {
-  Store(txn_, ConfigPartKey(name_space_, id), part);
+void ConfigTables::PutPart(uint64_t id, const std::string& part) {
+  txn_->Put(Space::kSystem, ConfigPartKey(name_space_, id), part, 0);
 }
 
 void ConfigTables::DeletePart(uint64_t id) { txn_->Delete(Space::kSystem, ConfigPartKey(name_space_, id)); }

@@ -48,8 +48,9 @@ class ConfigTables {
   void DeleteRelease(uint64_t number);
 
   // It is there: a release or draft that is there lists it.
-  cairn::internal::ConfigPart Part(uint64_t id) const;
-  void PutPart(uint64_t id, const cairn::internal::ConfigPart& part);
+  // Parts are serialized.
+  std::shared_ptr<const std::string> Part(uint64_t id) const;
+  void PutPart(uint64_t id, const std::string& part);
   void DeletePart(uint64_t id);
 
   std::optional<cairn::internal::ConfigDraftRecord> Draft(std::string_view draft,

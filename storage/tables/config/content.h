@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ struct ConfigEdits {
   bool clear = false;
   // The items are stored ones, and keep the release in which they became as they are.
   bool keeps_releases = false;
+  // New parts have about a 32nd of the release, so that the next edit rewrites little.
+  bool makes_small_parts = false;
   struct Edit {
     const ConfigItem* item = nullptr;  // borrowed; null: removed
   };
@@ -43,11 +46,14 @@ struct ConfigParts {
   bool changed = false;
 };
 
+using LoadPart = std::function<std::shared_ptr<const std::string>(uint64_t id)>;  // a serialized ConfigPart
+using StorePart = std::function<uint64_t(std::string part)>;
+cairn::internal::ConfigPart ParsePart(const std::string& part);
+
 // The parts of `base` with the edits made in them. `load` gives a part's items, `store` keeps a new part and
 // gives its id. An item that is set to what it is already is not changed; changed ones say `release`.
 ConfigParts EditParts(const std::vector<cairn::internal::ConfigPartRef>& base, const ConfigEdits& edits,
-                      uint64_t release, const std::function<cairn::internal::ConfigPart(uint64_t id)>& load,
-                      const std::function<uint64_t(const cairn::internal::ConfigPart& part)>& store);
+                      uint64_t release, const LoadPart& load, const StorePart& store);
 
 }  // namespace cairn::storage
 

@@ -18,8 +18,11 @@ inline constexpr size_t kAncestors = 32;
 
 // Parts. One changed item costs a write of at most kPartBytes beside itself.
 inline constexpr size_t kPartBytes = 64 << 10;
-// Two neighbours that are both smaller become one when the first is written anew.
-inline constexpr size_t kSmallPartBytes = 16 << 10;
+// From level 15 on, a part of a smaller release has this share of it, or else the least size.
+inline constexpr size_t kPartsOfRelease = 32;
+inline constexpr size_t kLeastPartBytes = 8 << 10;
+// An edited part is joined with the next one if both have less than this share of a part's size.
+inline constexpr size_t kJoinedPartsShare = 4;
 
 inline constexpr uint32_t kReleasesKept = 100;
 // Releases that one publication drops from history at most.

@@ -249,8 +249,15 @@ class Publisher {
 
   // --- Content. Nothing is written yet: new parts wait in new_parts_.
 
-  void TakeEdit(const cairn::v1::ConfigEdit& edit) {
+  // A preview shows no parts, so their size does not matter to it.
+  ConfigEdits NewEdits() const {
     ConfigEdits edits;
+    edits.makes_small_parts = tables_ != nullptr && tables_->level() >= Level::kSafeChoices;
+    return edits;
+  }
+
+  void TakeEdit(const cairn::v1::ConfigEdit& edit) {
+    ConfigEdits edits = NewEdits();
     edits.clear = edit.clear();
     for (const std::string& key : edit.remove()) edits.items[key] = {nullptr};
     for (const ConfigItem& item : edit.set()) edits.items[item.key()] = {&item};
@@ -266,7 +273,7 @@ class Publisher {
       return ClientError::kConfigConflict;
     }
     draft_.record = *std::move(record);
-    ConfigEdits edits;
+    ConfigEdits edits = NewEdits();
     edits.clear = draft_.record.clear();
     const std::string* schema = nullptr;
     tables_->VisitDraftItems(publication_.draft(), [&](std::string_view key, ConfigDraftItem item) {
@@ -286,13 +293,14 @@ class Publisher {
   // `schema` nullptr: as it was.
   void Edit(const ConfigEdits& edits, const std::string* schema) {
     const std::vector<ConfigPartRef> base(base_.parts().begin(), base_.parts().end());
-    ConfigParts parts = EditParts(base, edits, release_.number(), reads_.part,
-                                  [this](const ConfigPart& part) { return AddPart(part); });
+    ConfigParts parts =
+        EditParts(base, edits, release_.number(), reads_.part, std::bind_front(&Publisher::AddPart, this));
     for (ConfigPartRef& ref : parts.refs) *release_.add_parts() = std::move(ref);
     parts_changed_ = parts.changed;
     release_.set_schema_part(base_.schema_part());
     if (schema == nullptr) return;
-    const ConfigPart former = base_.schema_part() == 0 ? ConfigPart() : reads_.part(base_.schema_part());
+    const ConfigPart former =
+        base_.schema_part() == 0 ? ConfigPart() : ParsePart(*reads_.part(base_.schema_part()));
     // Commands below level 3 never have nested_schema.
     const bool nested = publication_.nested_schema() && !schema->empty();
     if (*schema == former.schema() && nested == former.nested_schema()) return;
@@ -300,12 +308,12 @@ class Publisher {
     ConfigPart part;
     part.set_schema(*schema);
     part.set_nested_schema(nested);
-    release_.set_schema_part(schema->empty() ? 0 : AddPart(part));
+    release_.set_schema_part(schema->empty() ? 0 : AddPart(part.SerializeAsString()));
   }
 
-  uint64_t AddPart(const ConfigPart& part) {
+  uint64_t AddPart(std::string part) {
     head_.set_next_part(head_.next_part() + 1);
-    new_parts_.emplace_back(head_.next_part(), part);
+    new_parts_.emplace_back(head_.next_part(), std::move(part));
     return head_.next_part();
   }
 
@@ -329,10 +337,10 @@ class Publisher {
       return found == items.end() ? nullptr : &found->second;
     };
     const auto schema_of = [this](const ConfigReleaseRecord& release) {
-      return release.schema_part() == 0 ? "" : reads_.part(release.schema_part()).SerializeAsString();
+      return release.schema_part() == 0 ? "" : *reads_.part(release.schema_part());
     };
     parts_changed_ = schema_of(restored) != schema_of(base_);
-    ConfigEdits edits;
+    ConfigEdits edits = NewEdits();
     edits.keeps_releases = true;
     for (const ItemsByKey* side : {&earlier, &current}) {
       for (const auto& [key, item] : *side) {
@@ -346,7 +354,7 @@ class Publisher {
     }
     const ConfigParts parts =
         EditParts({restored.parts().begin(), restored.parts().end()}, edits, release_.number(), reads_.part,
-                  [this](const ConfigPart& part) { return AddPart(part); });
+                  std::bind_front(&Publisher::AddPart, this));
     release_.mutable_parts()->Assign(parts.refs.begin(), parts.refs.end());
   }
 
@@ -357,7 +365,7 @@ class Publisher {
     ItemsByKey items;
     for (const ConfigPartRef& ref : release.parts()) {
       if (shared.contains(ref.id())) continue;
-      ConfigPart part = reads_.part(ref.id());
+      ConfigPart part = ParsePart(*reads_.part(ref.id()));
       for (ConfigItem& item : *part.mutable_items()) items[item.key()].Swap(&item);
     }
     return items;
@@ -461,7 +469,7 @@ class Publisher {
   ConfigReleaseRecord base_;
   ConfigReleaseRecord release_;
   Draft draft_;
-  std::vector<std::pair<uint64_t, ConfigPart>> new_parts_;
+  std::vector<std::pair<uint64_t, std::string>> new_parts_;
   bool parts_changed_ = false;
   bool unchanged_ = false;
   size_t items_ = 0;

@@ -41,7 +41,7 @@ struct PublicationReads {
   std::function<std::optional<cairn::internal::ConfigReleaseRecord>(const std::string& name_space,
                                                                     uint64_t number)>
       release;
-  std::function<cairn::internal::ConfigPart(uint64_t id)> part;
+  std::function<std::shared_ptr<const std::string>(uint64_t id)> part;  // serialized
 };
 // Returns the release that Publish() would make, and writes nothing. `drafted` has the edits of the
 // publication's draft, if it names one. The limit on the history is not checked.

@@ -306,6 +306,23 @@ def test_an_undo_follows_a_parent_again_only_if_it_has_not_changed(tenant, paren
     assert tenant.values() == {"pool": "5"}
 
 
+def test_a_parent_is_protected_from_its_first_protected_child_until_it_leaves(tenant):
+    root, base = tenant.api["root"], f"{tenant.name}/lib/base"
+
+    def is_protected():
+        return root.DescribeConfig(namespace=base).HasField("demands")
+
+    tenant.publish(base, pool=5)
+    tenant.protect(review=False, scope=f"{tenant.name}/prod")
+    follows = {"parents": {"parents": [{"namespace": base}]}}
+    root.Publish(namespace=f"{tenant.name}/test/shop", edit=follows)
+    assert not is_protected()
+    root.Publish(namespace=tenant.shop, edit=follows)
+    assert is_protected()
+    root.Publish(namespace=tenant.shop, edit={"parents": {}}, emergency="a test")
+    assert not is_protected()
+
+
 def test_a_new_parent_must_not_change_after_the_review(tenant):
     base = f"{tenant.name}/lib/base"
     tenant.publish(base, pool=5)

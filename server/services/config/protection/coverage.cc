@@ -93,7 +93,7 @@ bool HasSharedSpringSource(const ConfigCatalog& catalog, const std::string& name
 
 std::vector<Cover> Coverage::ProtectionsOf(const std::string& name) {
   if (catalog_.protections().empty()) return {};
-  if (indexed_ != catalog_.protections_revision()) IndexParents();
+  UpdateIndex();
   std::vector<Cover> covers = CoversByName(name);
   if (const auto found = inherited_.find(name); found != inherited_.end()) {
     for (const auto& [scope, child] : found->second)
@@ -143,18 +143,28 @@ std::set<std::string> Coverage::FollowedAncestors(std::vector<v1::ConfigParent> 
   return followed;
 }
 
-void Coverage::IndexParents() {
-  indexed_ = catalog_.protections_revision();
-  inherited_.clear();
-  for (const auto& [child, name_space] : catalog_.namespaces()) {
-    const internal::ConfigHead& head = name_space.head;
-    if (head.parents().empty() && head.target_parents().empty()) continue;
-    const std::vector<Cover> covers = CoversByName(child);
-    if (covers.empty()) continue;
-    std::vector<v1::ConfigParent> parents(head.parents().begin(), head.parents().end());
-    parents.insert(parents.end(), head.target_parents().begin(), head.target_parents().end());
-    for (const std::string& ancestor : FollowedAncestors(std::move(parents))) {
-      for (const Cover& cover : covers) inherited_[ancestor].try_emplace(cover.protection->scope(), child);
+void Coverage::UpdateIndex() {
+  const ConfigCatalog::Inheritance& now = catalog_.inheritance();
+  if (std::exchange(indexed_epoch_, now.epoch) != now.epoch) {
+    inherited_.clear();
+    for (const auto& [name, child] : catalog_.namespaces()) IndexParentsOf(child);
+    indexed_children_ = now.new_children.size();
+  }
+  for (; indexed_children_ < now.new_children.size(); ++indexed_children_)
+    IndexParentsOf(catalog_.namespaces().at(now.new_children[indexed_children_]));
+}
+
+void Coverage::IndexParentsOf(const ConfigNamespace& child) {
+  const internal::ConfigHead& head = child.head;
+  if (head.parents().empty() && head.target_parents().empty()) return;
+  const std::vector<Cover> covers = CoversByName(child.name);
+  if (covers.empty()) return;
+  std::vector<v1::ConfigParent> parents(head.parents().begin(), head.parents().end());
+  parents.insert(parents.end(), head.target_parents().begin(), head.target_parents().end());
+  for (const std::string& ancestor : FollowedAncestors(std::move(parents))) {
+    for (const Cover& cover : covers) {
+      std::string& first = inherited_[ancestor][cover.protection->scope()];
+      if (first.empty() || child.name < first) first = child.name;
     }
   }
 }

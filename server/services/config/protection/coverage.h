@@ -57,13 +57,16 @@ class Coverage {
  private:
   std::set<std::string> FollowedAncestors(std::vector<v1::ConfigParent> parents) const;
   std::vector<Cover> CoversByName(const std::string& name) const;
-  void IndexParents();
+  void UpdateIndex();
+  void IndexParentsOf(const ConfigNamespace& child);
 
   const ConfigCatalog& catalog_;
   Releases& releases_;
   // For each ancestor of a protected namespace: the protections' scopes, each with one such descendant.
   std::map<std::string, std::map<std::string, std::string>> inherited_;
-  storage::Revision indexed_;  // the catalog's protections_revision()
+  // How much of ConfigCatalog::inheritance() the index has.
+  uint64_t indexed_epoch_ = 0;
+  size_t indexed_children_ = 0;
 };
 
 }  // namespace cairn::server

@@ -30,7 +30,8 @@ bool IsSecretInAny(std::string_view key, std::initializer_list<const Candidate*>
 bool HoldsForAllKeys(std::initializer_list<const Candidate*> sides,
                      absl::FunctionRef<bool(std::string_view key)> holds) {
   return std::ranges::all_of(sides, [holds](const Candidate* side) {
-    return std::ranges::all_of(side->items, [holds](const auto& entry) { return holds(entry.first); });
+    return std::ranges::all_of(side->items(),
+                               [holds](const v1::ConfigItem* item) { return holds(item->key()); });
   });
 }
 
@@ -59,7 +60,7 @@ bool GoesBackTo(const Candidate& earlier, const Candidate& wanted, const Candida
 }  // namespace
 
 bool HasSameContent(const Candidate& a, const Candidate& b, SecretsAreEqual are_equal) {
-  return a.items.size() == b.items.size() && HasSameParentsAndSchema(a, b) &&
+  return a.items().size() == b.items().size() && HasSameParentsAndSchema(a, b) &&
          HoldsForAllKeys(
              {&a}, [&](std::string_view key) { return HasSameValue(a.Find(key), b.Find(key), are_equal); });
 }

@@ -48,9 +48,7 @@ RolloutDesk::RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, Cli
       take_back_(std::move(take_back)) {}
 
 void RolloutDesk::OnChanged() {
-  if (timer_ != nullptr || std::ranges::none_of(catalog_.namespaces(),
-                                                [](const auto& entry) { return entry.second.rolling_out(); }))
-    return;
+  if (timer_ != nullptr || catalog_.indexes().rolling_out.empty()) return;
   led_term_ = LedTerm();
   timer_ = kernel_.loop().After(kLookInterval, [this] { Look(); });
 }

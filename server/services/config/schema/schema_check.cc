@@ -390,6 +390,14 @@ class SchemaChecker {
 
 }  // namespace
 
+bool AreJudgedAlike(const std::vector<const SchemaNode*>& schemas, const json& one, const json& other) {
+  SchemaChecker judge(/*reports=*/false);
+  const auto is_alike = [&](const SchemaNode* node) {
+    return judge.Check(*node, one) == judge.Check(*node, other);
+  };
+  return std::ranges::all_of(schemas, is_alike) && !judge.budget().exhausted();
+}
+
 absl::Status CheckDocument(const JsonSchema& schema, const json& document, SchemaFaults* faults) {
   SchemaChecker judge(/*reports=*/false);
   const bool fits = judge.Check(schema.root(), document);

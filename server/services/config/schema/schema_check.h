@@ -6,6 +6,7 @@
 
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "nlohmann/json.hpp"
@@ -22,6 +23,10 @@ struct SchemaFaults {
 // problems with their paths. A discarded value in the document satisfies every schema.
 absl::Status CheckDocument(const JsonSchema& schema, const nlohmann::json& document,
                            SchemaFaults* faults = nullptr);
+
+// True if each schema accepts both values or refuses both, and the checks stay within one budget.
+bool AreJudgedAlike(const std::vector<const SchemaNode*>& schemas, const nlohmann::json& one,
+                    const nlohmann::json& other);
 
 }  // namespace cairn::server
 

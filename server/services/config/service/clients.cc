@@ -251,10 +251,28 @@ void ConfigClients::CountClients(const Caller& caller, bool reveal_reasons, v1::
              });
 }
 
+void ConfigClients::FindSuspects(Done<std::set<std::string>> done) {
+  AskMembers(store_.kernel(), queries_, QueryKind::kConfigClientCounts, "", AnswerClientCounts(""),
+             config_limits::kMemberTimeLimit,
+             [alive = store_.token(), done = std::move(done)](const MemberAnswers& answers) mutable {
+               if (!alive) return done(TableFeed::Stopping());
+               std::set<std::string> names;
+               for (const auto& [member, answer] : answers) {
+                 v1::ListConfigsResponse part;
+                 if (!answer.ok() || !part.ParseFromString(*answer)) continue;
+                 for (const v1::ConfigSummary& summary : part.configs()) names.insert(summary.namespace_());
+               }
+               done(std::move(names));
+             });
+}
+
 std::string ConfigClients::AnswerClientCounts(std::string_view question) const {
   v1::ListConfigsResponse names;
   if (!ParseRequest(question, &names)) return "";
   v1::ListConfigsResponse answer;
+  if (names.configs().empty()) {
+    for (const std::string& name : watches_.Suspects()) answer.add_configs()->set_namespace_(name);
+  }
   int reasons = 0;
   for (const v1::ConfigSummary& asked : names.configs()) {
     const ConfigNamespace* name_space = store_.catalog().Find(asked.namespace_());

@@ -34,6 +34,8 @@ class ConfigClients : public ServicePart {
   // Asks all members, and fills in `clients` of each summary that has a release.
   void CountClients(const Caller& caller, bool reveal_reasons, v1::ListConfigsResponse list,
                     Done<v1::ListConfigsResponse> done);
+  // Asks all members for the namespaces whose release a client may have rejected, and checks no right.
+  void FindSuspects(Done<std::set<std::string>> done);
   // Asks all members, and checks no right. The numbers stop at a limit.
   void CountUsers(const std::string& name, Done<ConfigUsers> done);
   // Counts the watches and fetches at this member that miss a deleted namespace, up to 10,000 each.

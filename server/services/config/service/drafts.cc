@@ -496,8 +496,8 @@ void Drafts::ReadDraft(const Caller& caller, internal::Right right, v1::GetDraft
                   return done(store_.WhyMissing(draft.namespace_(), draft.base()));
                 }
                 const Candidate before = CandidateOf(base.get());
-                for (const auto& [key, item] : Edited(before, response.edit()).items)
-                  *response.add_items() = *item;
+                const Candidate after = Edited(before, response.edit());
+                for (const v1::ConfigItem* item : after.items()) *response.add_items() = *item;
               }
               done(std::move(response));
             });

@@ -5,6 +5,9 @@
 #define CAIRN_SERVER_SERVICES_CONFIG_SERVICE_LIST_ORDER_H_
 
 #include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "server/services/config/catalog.h"
@@ -13,14 +16,22 @@ namespace cairn::server {
 
 absl::Status CheckListOrder(const v1::ListConfigsRequest& request);
 
-// Adds the fields by which the orders sort.
-void AddOrderFields(const ConfigNamespace& name_space, v1::ConfigSummary* summary);
+using NamespaceNames = std::set<std::string>;
 
+// Returns enough namespaces for an ordered page of all, by name. Each one that a count or the page needs is
+// there.
+std::vector<const ConfigNamespace*> CandidatesForPage(const ConfigCatalog& catalog,
+                                                      const v1::ListConfigsRequest& request,
+                                                      const NamespaceNames* suspects);
+
+// Fills in the counts, and the summaries of all namespaces up to the end of the page. `selected` is sorted by
+// name. The order "worst first" depends on clients, so it also gets the summaries of `suspects`. Null means
+// all.
+void AddOrderedSummaries(const std::vector<const ConfigNamespace*>& selected,
+                         const v1::ListConfigsRequest& request, const NamespaceNames* suspects,
+                         v1::ListConfigsResponse* list);
+// Call it when the summaries have their clients.
 void SortWorstFirst(v1::ListConfigsResponse* list);
-// `catalog` must have all namespaces of the list.
-void SortNewestFirst(const ConfigCatalog& catalog, v1::ListConfigsResponse* list);
-
-// `list` has all selected namespaces in their order. It keeps one page of them, and gets the counts.
 void KeepOrderedPage(uint32_t offset, uint32_t limit, v1::ListConfigsResponse* list);
 
 }  // namespace cairn::server

@@ -164,7 +164,7 @@ struct Planner : PlanSources {
 
   absl::Status CheckSize() {
     using storage::config_limits::kReleaseBytes, storage::config_limits::kReleaseItems;
-    const size_t items = plan.after.items.size(), bytes = plan.after.bytes();
+    const size_t items = plan.after.items().size(), bytes = plan.after.bytes();
     if (items <= kReleaseItems && bytes <= kReleaseBytes) return absl::OkStatus();
     return absl::InvalidArgumentError(absl::StrCat(name, ": the release would have ", items, " items and ",
                                                    bytes, " bytes: at most ", kReleaseItems, " and ",
@@ -173,9 +173,8 @@ struct Planner : PlanSources {
 
   // An earlier release or a draft can have a secret whose key is gone. No client could read that release.
   absl::Status CheckKeysOfSecrets() {
-    for (const auto& [key, item] : plan.after.items) {
+    for (const auto& [former, item] : ReplacedItems(plan.before, plan.after)) {
       if (!item->secret() || secrets.keys().Has(storage::SecretKeyIdOf(*item))) continue;
-      const v1::ConfigItem* former = plan.before.Find(key);
       if (former == nullptr || former->ciphertext() != item->ciphertext())
         return absl::FailedPreconditionError(MissingKeyText(name, *item));
     }
@@ -187,9 +186,8 @@ struct Planner : PlanSources {
   }
 
   absl::Status CheckMistakesUnlessForced() {
-    for (const auto& [key, stored] : plan.after.items) {
-      const v1::ConfigItem* former = plan.before.Find(key);
-      if (former == stored || (former != nullptr && storage::SameItem(*former, *stored))) continue;
+    for (const auto& [former, stored] : ReplacedItems(plan.before, plan.after)) {
+      if (former != nullptr && storage::SameItem(*former, *stored)) continue;
       // The checks are fixed, so a caller learns nothing of use about a secret that it may not read.
       v1::ConfigItem opened = stored->secret() ? *stored : v1::ConfigItem();
       if (stored->secret() && !secrets.Show(name, {}, &opened).ok()) continue;
@@ -233,7 +231,7 @@ struct Planner : PlanSources {
       if (!in_clear.ok()) return in_clear.status();
       Warn(plan, *in_clear);
     }
-    Warn(plan, XdsWarnings(name, plan.after.Items()));
+    if (name.starts_with(kXdsConfigPrefix)) Warn(plan, XdsWarnings(name, plan.after.items()));
     Warn(plan, SecretChangeWarnings(plan.before, plan.after));
     Warn(plan, SecretValueWarnings(plan.edit));
     Warn(plan, FormatWarnings(plan.edit, plan.before));
@@ -267,11 +265,13 @@ struct Planner : PlanSources {
     ReleaseToCheck release{rules.schema, rules.nested_schema, plan.edit.has_schema(), plan.for_schema, {}};
     const ReleaseContent* origin = (plan.restored != nullptr ? plan.restored : plan.current).get();
     if (origin != nullptr && !origin->record->forced() && plan.before.schema == plan.after.schema)
-      release.accepted = (plan.restored != nullptr ? plan.after : plan.before).Items();
-    for (const auto& [key, item] : plan.after.items) {
+      release.accepted = (plan.restored != nullptr ? plan.after : plan.before).items();
+    // A rollback has passed another schema than its own. Nor has the schema always seen a secret's value.
+    release.trusts_accepted = !release.accepted.empty() && plan.restored == nullptr &&
+                              plan.current->record->restored() == 0 && !HasSecrets(*plan.current);
+    for (const auto& [now, item] : ReplacedItems(plan.before, plan.after)) {
       if (plan.restored == nullptr) break;
-      const v1::ConfigItem* now = plan.before.Find(key);
-      if (now == nullptr || !storage::SameItem(*now, *item)) release.restored_keys.insert(key);
+      if (now == nullptr || !storage::SameItem(*now, *item)) release.restored_keys.insert(item->key());
     }
     return UnlessForced(plan, CheckRelease(release, &plan.warnings));
   }
@@ -282,10 +282,12 @@ struct Planner : PlanSources {
     planned.schema = WithSchema(plan).schema;
     planned.nested_schema = WithSchema(plan).nested_schema;
     // A secret that is stored already must keep its ciphertext, so that it counts as unchanged.
+    std::map<std::string_view, const v1::ConfigItem*> opened;
     for (const v1::ConfigItem* item : plan.for_schema) {
-      const v1::ConfigItem *&stored = planned.items.at(item->key()), *former = plan.before.Find(item->key());
-      if (former == nullptr || !storage::SameItem(*former, *stored)) stored = item;
+      const v1::ConfigItem *stored = planned.Find(item->key()), *former = plan.before.Find(item->key());
+      if (former == nullptr || !storage::SameItem(*former, *stored)) opened[item->key()] = item;
     }
+    planned.Change(opened);
     for (const Heir& heir : plan.heirs) {
       if (absl::Status status = CheckHeir(heir, planned); !status.ok())
         return UnlessForced(plan, std::move(status));
@@ -297,6 +299,11 @@ struct Planner : PlanSources {
   static absl::Status CheckProtectionOfDryRun(PublicationPlan& plan) { return plan.protection_refusal; }
 
  private:
+  static bool HasSecrets(const ReleaseContent& release) {
+    return std::ranges::any_of(release.record->parts(),
+                               [](const auto& part) { return !part.secret_keys().empty(); });
+  }
+
   static void Warn(PublicationPlan& plan, const std::vector<std::string>& more) {
     plan.warnings.insert(plan.warnings.end(), more.begin(), more.end());
   }
@@ -358,7 +365,7 @@ struct Planner : PlanSources {
     const auto from = Kept(base), to = Kept(plan.head.current());
     if ((base == 0 || from != nullptr) && to != nullptr) {
       v1::ConfigDiff diff;
-      AddDifference(CandidateOf(from.get()), CandidateOf(to.get()), &diff);
+      AddDifference(from.get(), to.get(), &diff);
       absl::StrAppend(&text, "Since then ", to->record->author().empty() ? "somebody" : to->record->author(),
                       " published, last of all: ", SummaryOf(diff), ". ");
     }
@@ -430,8 +437,11 @@ struct Planner : PlanSources {
   // The schema sees only the values that the caller has sent or may read. A caller could otherwise learn a
   // secret by trying schemas with patterns.
   void OpenSecretsForSchema() {
-    plan.for_schema = plan.after.Items();
-    if (std::ranges::none_of(plan.for_schema, &v1::ConfigItem::secret)) return;
+    plan.for_schema = plan.after.items();
+    const auto brings_secret = [](const auto& replaced) { return replaced.second->secret(); };
+    if ((plan.current == nullptr || !HasSecrets(*plan.current)) &&
+        std::ranges::none_of(ReplacedItems(plan.before, plan.after), brings_secret))
+      return;
     const Candidate sent = wish.command.has_draft() ? Candidate() : Edited({}, plan.edit);
     const bool may_reveal = secrets.MayReveal(wish.caller, name);
     bool has_warned = WithSchema(plan).schema.empty();
@@ -458,7 +468,11 @@ struct Planner : PlanSources {
               const Releases::RecordPtr record = store.releases().Record({of, number});
               return record == nullptr ? std::nullopt : std::optional(*record);
             },
-        .part = [this](uint64_t id) { return *store.releases().Part(name, id); }};
+        .part =
+            [this](uint64_t id) {
+              return std::make_shared<const std::string>(
+                  store.releases().Part(name, id)->SerializeAsString());
+            }};
     const ClientError error =
         storage::PreviewPublication(name, plan.command, plan.edit, reads, &*plan.preview);
     if (error != ClientError::kOk) plan.preview = ConfigStatus(name, error);

@@ -168,11 +168,28 @@ void ConfigReads::List(const Caller& caller, v1::ListConfigsRequest request,
   if (status.ok()) status = CheckListOrder(request);
   if (!status.ok()) return done(status);
   if (request.limit() == 0) request.set_limit(config_limits::kListDefault);
+  // Below that level, a member may not know the question for suspects.
+  if (request.order() != v1::CONFIG_ORDER_WORST_FIRST ||
+      store_.catalog().namespaces().size() <= request.limit() ||
+      store_.kernel().store().level() < storage::Level::kSafeChoices)
+    return ListPage(caller, std::move(request), std::nullopt, std::move(done));
+  clients_.FindSuspects(
+      [this, caller, request = std::move(request), done = std::move(done)](auto suspects) mutable {
+        if (!suspects.ok()) return done(suspects.status());
+        ListPage(caller, std::move(request), *std::move(suspects), std::move(done));
+      });
+}
+
+void ConfigReads::ListPage(const Caller& caller, v1::ListConfigsRequest request,
+                           std::optional<std::set<std::string>> suspects,
+                           Done<v1::ListConfigsResponse> done) {
   const ReadOptions read = request.read();
   store_.Barrier(caller, read,
-                 [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
+                 [this, caller, request = std::move(request), suspects = std::move(suspects),
+                  done = std::move(done)](auto header) mutable {
                    if (!header.ok()) return done(header.status());
-                   v1::ListConfigsResponse response = SelectConfigs(caller, request);
+                   v1::ListConfigsResponse response =
+                       SelectConfigs(caller, request, suspects ? &*suspects : nullptr);
                    *response.mutable_header() = *std::move(header);
                    FinishList(caller, request, std::move(response), std::move(done));
                  });
@@ -180,25 +197,35 @@ void ConfigReads::List(const Caller& caller, v1::ListConfigsRequest request,
 
 // An order needs all namespaces, so the limit then applies later.
 v1::ListConfigsResponse ConfigReads::SelectConfigs(const Caller& caller,
-                                                   const v1::ListConfigsRequest& request) const {
+                                                   const v1::ListConfigsRequest& request,
+                                                   const std::set<std::string>* suspects) const {
   v1::ListConfigsResponse response;
+  std::vector<const ConfigNamespace*> selected;
   const bool has_order = request.order() != v1::CONFIG_ORDER_UNSPECIFIED;
   const Visible visible = store_.kernel().VisibleTo(caller, internal::CONFIG_READ);
   const auto& all = store_.catalog().namespaces();
   auto next = all.lower_bound(request.prefix());
   if (request.after() >= request.prefix() && !request.after().empty())
     next = all.upper_bound(request.after());
-  for (; next != all.end() && next->first.starts_with(request.prefix()); ++next) {
+  const bool uses_indexes = has_order && visible.everything() && !visible.UsesAnonymous() &&
+                            request.prefix().empty() && request.search().empty() &&
+                            (suspects != nullptr || request.order() != v1::CONFIG_ORDER_WORST_FIRST);
+  if (uses_indexes) selected = CandidatesForPage(store_.catalog(), request, suspects);
+  for (; !uses_indexes && next != all.end() && next->first.starts_with(request.prefix()); ++next) {
     if (!ContainsIgnoringCase(next->first, request.search())) continue;
     if (!next->second.exists() || !visible.Config(next->first)) continue;
-    if (!has_order && static_cast<uint32_t>(response.configs_size()) == request.limit()) {
+    if (has_order) {
+      selected.push_back(&next->second);
+    } else if (static_cast<uint32_t>(response.configs_size()) < request.limit()) {
+      *response.add_configs() = ShownSummary(next->second);
+    } else {
       response.set_more(true);
       break;
     }
-    v1::ConfigSummary& summary = *response.add_configs() = ShownSummary(next->second);
-    if (has_order) AddOrderFields(next->second, &summary);
   }
-  if (request.order() == v1::CONFIG_ORDER_NEWEST_FIRST) SortNewestFirst(store_.catalog(), &response);
+  if (has_order) AddOrderedSummaries(selected, request, suspects, &response);
+  if (uses_indexes)
+    response.mutable_counts()->set_total(static_cast<uint32_t>(store_.catalog().indexes().count));
   response.set_knows_secrets(true);
   response.set_knows_baking(true);
   response.set_knows_canaries(true);
@@ -208,7 +235,7 @@ v1::ListConfigsResponse ConfigReads::SelectConfigs(const Caller& caller,
 
 void ConfigReads::FinishList(const Caller& caller, const v1::ListConfigsRequest& request,
                              v1::ListConfigsResponse list, Done<v1::ListConfigsResponse> done) {
-  // This order depends on the clients of all namespaces. The other orders count only those of the page.
+  // This order depends on the clients of the suspects too. The other orders count only those of the page.
   if (request.order() == v1::CONFIG_ORDER_WORST_FIRST) {
     return clients_.CountClients(
         caller, request.reveal_reasons(), std::move(list),
@@ -388,7 +415,7 @@ void ConfigReads::Diff(const Caller& caller, const v1::DiffReleasesRequest& requ
         if (after == nullptr) return store_.WhyMissing(name_space.name, to);
         response->mutable_diff()->set_from(request.from());
         response->mutable_diff()->set_to(to);
-        AddDifference(CandidateOf(before.get()), CandidateOf(after.get()), response->mutable_diff());
+        AddDifference(before.get(), after.get(), response->mutable_diff());
         return secrets_.Show(caller, SecretModeOf(request), name_space.name, response->mutable_diff());
       });
 }

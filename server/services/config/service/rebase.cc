@@ -35,7 +35,10 @@ class Rebaser {
         return absl::InvalidArgumentError(absl::StrCat("keep or drop ", QuotedInMessage(key), ", not both"));
     }
     for (const std::string_view key : EditedKeys()) MoveItem(key);
-    AddDifference(theirs_, ours_, conflicts);
+    Candidate theirs, ours;
+    theirs.Change(theirs_);
+    ours.Change(ours_);
+    AddDifference(theirs, ours, conflicts);
     for (v1::ConfigItemChange& conflict : *conflicts->mutable_items()) {
       if (!conflict.has_after() || !HasBecomeSecret(conflict.after())) continue;
       conflict.mutable_after()->set_secret(true);
@@ -66,7 +69,7 @@ class Rebaser {
     std::set<std::string_view> keys(drafted_.remove().begin(), drafted_.remove().end());
     for (const v1::ConfigItem& item : drafted_.set()) keys.insert(item.key());
     if (drafted_.clear()) {
-      for (const auto& [key, item] : (knows_base_ ? base_ : current_).items) keys.insert(key);
+      for (const v1::ConfigItem* item : (knows_base_ ? base_ : current_).items()) keys.insert(item->key());
     }
     return keys;
   }
@@ -89,8 +92,8 @@ class Rebaser {
     // An edit that equals the base counts too, because its author may want to revert a later release.
     if (IsSame(ours, theirs)) return;
     if (!IsSame(was, theirs)) {
-      if (ours != nullptr) ours_.items.emplace(key, ours);
-      if (theirs != nullptr) theirs_.items.emplace(key, theirs);
+      ours_[key] = ours;
+      theirs_[key] = theirs;
       const auto named = choices_.extract(std::string(key));
       const v1::RebaseChoice choice = named.empty() ? request_.others() : named.mapped();
       if (choice != v1::REBASE_CHOICE_KEEP && choice != v1::REBASE_CHOICE_DROP) open_keys_.emplace_back(key);
@@ -126,7 +129,7 @@ class Rebaser {
   const ValueOfSecret value_of_;
   std::map<std::string, v1::RebaseChoice> choices_;  // that no conflict has used yet
   v1::ConfigEdit edit_;
-  Candidate ours_, theirs_;  // only the conflicting items
+  std::map<std::string_view, const v1::ConfigItem*> ours_, theirs_;  // only the conflicting items
   bool schema_conflicts_ = false;
   bool parents_conflict_ = false;
   std::vector<std::string> open_keys_, open_parts_;

@@ -20,23 +20,11 @@ constexpr size_t kComparedHistoryBytes = 2 * storage::config_limits::kReleaseByt
 std::set<std::string_view> KeysOfSecrets(const Candidate& a, const Candidate& b) {
   std::set<std::string_view> keys;
   for (const Candidate* side : {&a, &b}) {
-    for (const auto& [key, item] : side->items) {
-      if (item->secret()) keys.insert(key);
+    for (const v1::ConfigItem* item : side->items()) {
+      if (item->secret()) keys.insert(item->key());
     }
   }
   return keys;
-}
-
-// Leaves out the schema, and the parts that `other` has too. Null is an empty release.
-Candidate WithoutSharedParts(const ReleaseContent* release, const ReleaseContent* other) {
-  Candidate rest;
-  if (release == nullptr) return rest;
-  rest.parents.assign(release->record->parents().begin(), release->record->parents().end());
-  for (const auto& part : release->parts) {
-    if (other != nullptr && std::ranges::count(other->parts, part) > 0) continue;
-    for (const v1::ConfigItem& item : part->items()) rest.items.emplace(item.key(), &item);
-  }
-  return rest;
 }
 
 absl::Status MustChoose(const ReleaseContent& restored, const std::string& why) {
@@ -64,8 +52,8 @@ absl::Status CheckSecretsChangedAlone(ConfigStore& store, const ReleaseContent& 
   for (size_t bytes = 0; number_of(later) != number_of(other);) {
     if (number_of(later) < number_of(other)) std::swap(later, other);
     std::shared_ptr<const ReleaseContent> base = kept(later->record->base());
-    const Candidate before = WithoutSharedParts(base.get(), later.get()),
-                    after = WithoutSharedParts(later.get(), base.get());
+    const Candidate before = CandidateOf(base.get(), later.get()),
+                    after = CandidateOf(later.get(), base.get());
     bytes += after.bytes();
     if (bytes > kComparedHistoryBytes)
       return MustChoose(restored,
@@ -111,10 +99,9 @@ absl::Status CheckInheritedSecretsStay(ConfigStore& store, const ReleaseContent&
 
 Candidate WithCurrentSecrets(const Candidate& earlier, const Candidate& current) {
   Candidate kept = earlier;
-  for (const std::string_view key : KeysOfSecrets(earlier, current)) {
-    kept.items.erase(key);
-    if (const v1::ConfigItem* now = current.Find(key)) kept.items.emplace(now->key(), now);
-  }
+  std::map<std::string_view, const v1::ConfigItem*> secrets;
+  for (const std::string_view key : KeysOfSecrets(earlier, current)) secrets[key] = current.Find(key);
+  kept.Change(secrets);
   return kept;
 }
 

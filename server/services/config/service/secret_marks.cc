@@ -291,10 +291,9 @@ absl::StatusOr<std::vector<std::string>> SecretMarks::WarnOfClearValues(const st
                                                                         const Candidate& before,
                                                                         const Candidate& after) const {
   std::set<std::string> plain;
-  for (const auto& [key, item] : after.items) {
-    const v1::ConfigItem* former = before.Find(key);
+  for (const auto& [former, item] : ReplacedItems(before, after)) {
     if (!item->secret() && HasValue(*item) && (former == nullptr || !storage::SameItem(*former, *item)))
-      plain.emplace(key);
+      plain.insert(item->key());
   }
   v1::ConfigParents parents;
   parents.mutable_parents()->Assign(after.parents.begin(), after.parents.end());

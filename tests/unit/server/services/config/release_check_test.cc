@@ -2,9 +2,11 @@
 
 #include <deque>
 #include <map>
+#include <random>
 #include <string>
 #include <vector>
 
+#include "absl/strings/substitute.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -46,6 +48,64 @@ class ReleaseCheckTest : public testing::Test {
   std::deque<cairn::v1::ConfigItem> items_;
   std::vector<std::string> warnings_;
 };
+
+std::string RandomSchemaText(std::minstd_rand& random, int depth) {
+  const std::vector<std::string> leaves = {"true",
+                                           R"({"maximum": 1})",
+                                           R"({"enum": [2, "x"]})",
+                                           R"({"not": {"const": 1}})",
+                                           R"({"uniqueItems": true})",
+                                           R"({"not": {"const": {"b": 2}}})",
+                                           R"({"not": {"type": "string"}})"};
+  const std::vector<std::string> branches = {
+      R"({"properties": {"a": $0, "b": $1}})",
+      R"({"properties": {"a.b": $0, "l": $1}})",
+      R"({"patternProperties": {"b$$": $0}, "additionalProperties": $1})",
+      R"({"items": $0, "additionalProperties": $1})",
+      R"({"prefixItems": [$0], "contains": $1})",
+      R"({"oneOf": [$0, $1]})",
+      R"({"if": $0, "then": $1})",
+      R"({"dependentSchemas": {"a": $0}, "allOf": [$1]})"};
+  if (depth == 0 || (depth < 3 && random() % 3 == 0)) return leaves[random() % leaves.size()];
+  const std::string first = RandomSchemaText(random, depth - 1), second = RandomSchemaText(random, depth - 1);
+  return absl::Substitute(branches[random() % branches.size()], first, second);
+}
+
+TEST_F(ReleaseCheckTest, TrustInTheAcceptedReleaseNeverChangesTheVerdictOfAnEdit) {
+  const std::vector<std::string> values = {"1", "2", "3", R"("x")", "null", "{}", ""};
+  int refused = 0;
+  for (uint32_t seed = 1; seed <= 1500; ++seed) {
+    std::minstd_rand random(seed * 7919);
+    const std::string schema = RandomSchemaText(random, 3);
+    ReleaseToCheck release{.schema = schema, .items = {}, .accepted = {}};
+    for (const char* key : {"a", "a.a", "a.b", "a[b]", "b", "l[0]", "l[2]", "l[3].b"}) {
+      if (random() % 2 == 0)
+        release.items.push_back(
+            Add(key, values[random() % 4], cairn::v1::CONFIG_FORMAT_JSON, /*stored=*/true));
+    }
+    if (!Run(release).empty()) continue;
+    release.accepted = release.items;
+    for (size_t at = 0; at < release.items.size(); ++at) {
+      ReleaseToCheck edited = release;
+      edited.items[at] = Add(release.items[at]->key(), values[random() % values.size()]);
+      const std::string verdict = Run(edited);
+      edited.trusts_accepted = true;
+      ASSERT_EQ(Run(edited), verdict) << "seed " << seed << ": " << schema;
+      if (!verdict.empty()) ++refused;
+    }
+  }
+  EXPECT_GT(refused, 50);
+}
+
+TEST_F(ReleaseCheckTest, AnEditOfOneValueChecksNoTrustedItemAgain) {
+  ReleaseToCheck release{.schema = R"({"additionalProperties": {"maximum": 5}})",
+                         .items = {Add("a", "1"), Add("b", "9")},
+                         .accepted = {}};
+  release.accepted = {Add("a", "2"), release.items[1]};
+  EXPECT_THAT(Run(release), HasSubstr("[b]"));
+  release.trusts_accepted = true;
+  EXPECT_EQ(Run(release), "");
+}
 
 constexpr char kFileSchema[] = R"({
   "$defs": {"Db": {"type": "object", "additionalProperties": false, "required": ["port"],

@@ -80,6 +80,17 @@ TEST_F(ConfigRulesTest, OneChangedItemOfALargeReleaseWritesOnePart) {
   EXPECT_EQ(Items(2).size(), 100u);
 }
 
+TEST_F(ConfigRulesTest, PartsOfAMediumReleaseAreSmallOnlyFromLevel15On) {
+  for (const Level level : {Level::kCanaries, Level::kSafeChoices}) {
+    tables_.feature_level = level;
+    std::vector<std::pair<std::string, std::string>> items;
+    for (int i = 100; i < 300; ++i)
+      items.emplace_back("k" + std::to_string(i), std::string(1020, level == Level::kCanaries ? 'x' : 'y'));
+    ASSERT_EQ(Publish(Set(items)), ClientError::kOk);
+    EXPECT_EQ(Release(Head().current()).parts_size(), level == Level::kCanaries ? 4 : 17);
+  }
+}
+
 TEST_F(ConfigRulesTest, AnItemThatIsLargerThanAPartHasOneToItself) {
   ASSERT_EQ(Publish(Set({{"a", "1"}, {"b", std::string(200'000, 'x')}, {"c", "3"}})), ClientError::kOk);
   EXPECT_EQ(Release(1).parts_size(), 3);
