@@ -8,8 +8,8 @@ block()
 endblock()
 
 cairn_library(cairn_common
-  SOURCES check.cc escapes.cc file.cc held_directory.cc host_routes.cc key_lines.cc message_text.cc
-          proxy_settings.cc saved_text.cc shown_text.cc utf8.cc
+  SOURCES check.cc escapes.cc file.cc held_directory.cc host_routes.cc json_writer.cc key_lines.cc
+          message_text.cc proxy_settings.cc saved_text.cc shown_text.cc utf8.cc
   SEPARATE ${CMAKE_CURRENT_BINARY_DIR}/unknown_version.cc
   LINK absl::any_invocable absl::btree absl::flat_hash_map absl::flat_hash_set absl::span absl::status absl::statusor
        absl::str_format absl::strings absl::time)

@@ -2,8 +2,6 @@
 
 #include <charconv>
 
-#include "absl/strings/str_cat.h"
-
 namespace cairn {
 
 std::string PercentDecode(std::string_view text, char plus, bool* malformed) {
@@ -23,19 +21,6 @@ std::string PercentDecode(std::string_view text, char plus, bool* malformed) {
   }
   decoded.erase(static_cast<size_t>(out - decoded.data()));
   return decoded;
-}
-
-void AppendJsonString(std::string_view text, std::string* out) {
-  out->push_back('"');
-  for (const char c : text) {
-    if (static_cast<unsigned char>(c) < ' ') {
-      absl::StrAppend(out, "\\u", absl::Hex(c, absl::kZeroPad4));
-      continue;
-    }
-    if (c == '"' || c == '\\') out->push_back('\\');
-    out->push_back(c);
-  }
-  out->push_back('"');
 }
 
 }  // namespace cairn

@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/formats/yaml_guard.h"
+#include "common/json_writer.h"
 #include "common/utf8.h"
-#include "nlohmann/json.hpp"
 
 namespace cairn::formats {
 namespace {
@@ -79,9 +79,7 @@ void AppendYaml(const Node& node, const std::string& indent, std::string* out) {
 
 // --- JSON ---
 
-std::string JsonString(const std::string& text) {
-  return nlohmann::json(text).dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
-}
+std::string JsonString(const std::string& text) { return JsonWriter().String(text).Take(); }
 
 std::string ConvertedNumber(const Node& number) {
   const std::string& text = number.text;
@@ -95,7 +93,7 @@ std::string ConvertedNumber(const Node& number) {
 void AppendJson(const Node& node, const std::string& line_start, std::string* out) {
   const bool compact = line_start.empty();
   if (node.kind == Node::Kind::kString) {
-    *out += JsonString(node.text);
+    AppendJsonString(node.text, out, JsonEscapes::kShort);
   } else if (node.kind == Node::Kind::kNumber) {
     *out += compact ? node.text : ConvertedNumber(node);
   } else if (!node.IsMap() && !node.IsList()) {
@@ -105,7 +103,10 @@ void AppendJson(const Node& node, const std::string& line_start, std::string* ou
     *out += node.IsMap() ? '{' : '[';
     for (const Node& child : node.children) {
       absl::StrAppend(out, &child == &node.children.front() ? "" : ",", deeper);
-      if (node.IsMap()) absl::StrAppend(out, JsonString(child.key), compact ? ":" : ": ");
+      if (node.IsMap()) {
+        AppendJsonString(child.key, out, JsonEscapes::kShort);
+        *out += compact ? ":" : ": ";
+      }
       AppendJson(child, deeper, out);
     }
     if (!node.children.empty()) *out += line_start;

@@ -15,6 +15,7 @@
 #include "server/wire/http/http_error.h"
 #include "server/wire/http/http_server.h"
 #include "server/wire/http/message_json.h"
+#include "server/wire/http/message_writer.h"
 #include "server/wire/rpc/request_shape.h"
 #include "server/wire/rpc/server.h"
 // stream.h must come first in a joint build: the function Frame of wire.h hides its struct Frame.
@@ -103,7 +104,11 @@ class FuzzedPort {
       v1::DiscoverRequest query;
       absl::Status status = server::FromJson(request.body, &body);
       status.Update(server::FromQuery(request, &query));
-      reply(status.ok() ? HttpResponse::Text(200, server::ToJson(body)) : server::JsonError(status));
+      if (!status.ok()) return reply(server::JsonError(status));
+      const auto json = server::WriteMessageJson(*v1::RegisterRequest::descriptor(), body.SerializeAsString(),
+                                                 server::JsonForm::kCairn);
+      CAIRN_CHECK(json.has_value()) << "a parsed message has no JSON form";
+      reply(HttpResponse::Text(200, *json));
     };
     for (const char* method : {"GET", "POST", "PUT"}) router.Add(method, "/*", Rule::kOpen, parse, 1000);
     router.Add("GET", "/stream", Rule::kOpen, [](const HttpRequest& request, HttpReply reply) {

@@ -48,8 +48,10 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
   routes.AddRead<cairn::v1::GetConfigRequest>(
       "get", Rule::kConfigRead,
       [&config, workers](cairn::v1::GetConfigRequest message, const HttpRequest& request, HttpReply reply) {
-        config.Get(reply.caller(), std::move(message), request.peer,
-                   AnswerInJson<cairn::v1::GetConfigResponse>(std::move(reply), workers.answers));
+        const Caller caller = reply.caller();
+        config.GetEncoded(caller, std::move(message), request.peer,
+                          AnswerEncodedInJson(*cairn::v1::GetConfigResponse::descriptor(), std::move(reply),
+                                              workers.answers));
       });
   routes.Read("list", Rule::kConfigList, &Config::List);
   routes.Read("describe", Rule::kConfigRead, &Config::Describe);

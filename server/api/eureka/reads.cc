@@ -15,25 +15,36 @@
 namespace cairn::server::eureka {
 namespace {
 
-constexpr size_t kMaxAnswers = 256;
 constexpr size_t kMaxAnswerBytes = 4 << 20;  // of all cached answers together
 constexpr size_t kFirstRenderBytes = 256 << 10;
 constexpr size_t kMaxTextBytesOnLoop = 1 << 20;  // A worker inflates a longer answer.
 constexpr size_t kMaxTextBytes = 64 << 20;
 constexpr size_t kMaxInflatingBytes = 256 << 20;  // of all texts that wait for a worker
-// Between two updates that no read has asked for.
-constexpr absl::Duration kFollowPause = absl::Milliseconds(100);
+// Between two updates that no read has asked for. An update visits all instances of a changed service, so the
+// pause also grows with its duration.
+constexpr absl::Duration kLeastFollowPause = absl::Milliseconds(100), kMostFollowPause = absl::Seconds(2);
+constexpr int kPauseForEachUpdate = 500;
 
 // A list of many small parts compresses far better as a whole. That pays once a second client asks for it.
-void CompressAsWhole(Document& document) {
+Document CompressedAsWhole(Document document) {
   constexpr size_t kMinGzipBytes = 8 << 10;
   constexpr size_t kGoodRatio = 10;
-  if (std::exchange(document.is_compact, true) || document.gzip.size() < kMinGzipBytes) return;
-  if (document.text_bytes > kMaxTextBytesOnLoop || document.gzip.size() < document.text_bytes / kGoodRatio)
-    return;
-  std::string whole = Gzip(TextOf(document));
+  document.is_compact = true;
+  if (document.gzip.size() < kMinGzipBytes || document.text_bytes > kMaxTextBytesOnLoop ||
+      document.gzip.size() < document.text_bytes / kGoodRatio)
+    return document;
+  const std::string whole = Gzip(TextOf(document));
   if (whole.size() < document.gzip.size())
     document.gzip = std::string(whole);  // The copy has no spare capacity.
+  return document;
+}
+
+AnswerKey KeyOf(const Question& question, const Visible& visible) {
+  AnswerKey key{.question = absl::StrCat(static_cast<int>(question.subject), " ",
+                                         static_cast<int>(question.format), " ", visible.id(), " ")};
+  key.Add(question.application);
+  key.Add(question.name);
+  return key;
 }
 
 v1::ReadOptions AnyAge() {
@@ -56,7 +67,11 @@ std::pair<std::string, std::string> SplitAppAndId(std::string_view path) {
 }
 
 Reads::Reads(const ApiContext& context, rpc::RequestWorker& worker, absl::Duration delta_retention)
-    : context_(context), loop_(context.kernel.loop()), worker_(worker), delta_retention_(delta_retention) {}
+    : context_(context),
+      loop_(context.kernel.loop()),
+      worker_(worker),
+      delta_retention_(delta_retention),
+      answers_(kMaxAnswerBytes) {}
 
 void Reads::GetApplications(const HttpRequest& request, HttpReply reply) {
   Begin({.subject = Subject::kApplications}, request, std::move(reply));
@@ -120,7 +135,7 @@ void Reads::Update() {
   if (view_ == nullptr || !view_->IsOfCatalog() || view_->HoldsTooMuch())
     view_ = std::make_unique<View>(context_.registry, delta_retention_);
   view_->Update(loop_.Now());
-  ForgetAnswers();
+  answers_.Clear();
 }
 
 std::vector<std::string> Reads::ServicesOf(const std::string& application) {
@@ -154,18 +169,16 @@ void Reads::Authorize(Call call) {
 
 void Reads::Answer(Call call) {
   if (!call.is_authorized) return Authorize(std::move(call));
-  if (view_->Expire(loop_.Now())) ForgetAnswers();
+  if (view_->Expire(loop_.Now())) answers_.Clear();
   // The server ends the call if the caller loses one of these rights.
   if (!call.visible.has_value())
     call.visible = context_.kernel.VisibleTo(call.reply.caller(), internal::SERVICE_READ);
   const Visible visible = *call.visible;
   // Only a new answer can tell that role `anonymous` has made it longer.
-  const auto cached = visible.UsesAnonymous() ? answers_.end() : answers_.find({call.question, visible.id()});
-  if (cached != answers_.end()) {
-    answer_bytes_ -= cached->second.gzip.size();
-    CompressAsWhole(cached->second);
-    answer_bytes_ += cached->second.gzip.size();
-    return Send(cached->second, std::move(call));
+  AnswerKey key = KeyOf(call.question, visible);
+  if (auto cached = visible.UsesAnonymous() ? nullptr : answers_.Find(key)) {
+    if (!cached->is_compact) cached = answers_.Keep(std::move(key), CompressedAsWhole(*cached));
+    return Send(*cached, std::move(call));
   }
   RenderBudget budget{.max_bytes = call.max_render_bytes};
   absl::StatusOr<Document> answer = ComposeAnswer(*view_, call.question, visible, &budget);
@@ -177,7 +190,7 @@ void Reads::Answer(Call call) {
     return loop_.Post(
         lifetime_.Guard([this, call = std::move(call)]() mutable { Refresh(std::move(call)); }));
   }
-  Remember(call.question, visible, *answer);
+  if (!visible.UsesAnonymous()) answers_.Keep(std::move(key), *answer);
   Send(*std::move(answer), std::move(call));
 }
 
@@ -218,26 +231,16 @@ void Reads::Send(Document answer, Call call) {
           }));
 }
 
-void Reads::Remember(const Question& question, const Visible& visible, const Document& answer) {
-  const size_t bytes = question.application.size() + question.name.size() + answer.gzip.size();
-  if (bytes > kMaxAnswerBytes / 2 || visible.UsesAnonymous()) return;
-  if (answers_.size() >= kMaxAnswers || answer_bytes_ + bytes > kMaxAnswerBytes) ForgetAnswers();
-  answers_.emplace(std::pair(question, visible.id()), answer);
-  answer_bytes_ += bytes;
-}
-
-void Reads::ForgetAnswers() {
-  answers_.clear();
-  answer_bytes_ = 0;
-}
-
 void Reads::Follow() {
-  context_.registry.Barrier(context_.member, AnyAge(),
-                            lifetime_.Guard([this](const absl::StatusOr<v1::RegistryHeader>& header) {
-                              if (header.ok()) Update();
-                              if (header.ok() && view_->Expire(loop_.Now())) ForgetAnswers();
-                              pause_ = loop_.After(kFollowPause, [this] { WaitForChange(); });
-                            }));
+  context_.registry.Barrier(
+      context_.member, AnyAge(), lifetime_.Guard([this](const absl::StatusOr<v1::RegistryHeader>& header) {
+        const absl::Duration began = loop_.Now();
+        if (header.ok()) Update();
+        if (header.ok() && view_->Expire(loop_.Now())) answers_.Clear();
+        const absl::Duration pause = kPauseForEachUpdate * (loop_.Now() - began);
+        pause_ =
+            loop_.After(std::clamp(pause, kLeastFollowPause, kMostFollowPause), [this] { WaitForChange(); });
+      }));
 }
 
 // The wait's time limit lets old changes expire.
@@ -256,7 +259,7 @@ void Reads::AddMetrics(MetricFamilies* out) const {
              "Instances that Eureka's API tracks for its lists, with recently removed ones.",
              view_ != nullptr ? view_->instances() : 0);
   out->Gauge("cairn_eureka_cache_bytes", "Size of the answers and compressed parts that Eureka's API keeps.",
-             answer_bytes_ + (view_ != nullptr ? view_->part_bytes() : 0));
+             answers_.bytes() + (view_ != nullptr ? view_->part_bytes() : 0));
 }
 
 }  // namespace cairn::server::eureka

@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,9 +17,12 @@
 #include "server/api/eureka/answer.h"
 #include "server/api/eureka/view.h"
 #include "server/api/shared/protocol.h"
+#include "server/api/shared/shared_answers.h"
 #include "server/loop/ports.h"
 
 namespace cairn::server::eureka {
+
+inline size_t PrepareForSharing(Document& document) { return document.gzip.size(); }
 
 class Reads {
  public:
@@ -63,8 +65,6 @@ class Reads {
   void Authorize(Call call);
   void Answer(Call call);
   void Send(Document answer, Call call);
-  void Remember(const Question& question, const Visible& visible, const Document& answer);
-  void ForgetAnswers();
   void WaitForChange();
 
   const ApiContext& context_;
@@ -73,8 +73,7 @@ class Reads {
   const absl::Duration delta_retention_;
   std::unique_ptr<View> view_;  // null before the first update
   // The answers of the view in its current state, by question and Visible::id().
-  std::map<std::pair<Question, uint64_t>, Document> answers_;
-  size_t answer_bytes_ = 0;
+  SharedAnswers<Document> answers_;
   size_t inflating_bytes_ = 0;
   std::unique_ptr<Timer> pause_;
   std::unique_ptr<Registry::Wait> wait_;

@@ -18,10 +18,10 @@
 #include "google/protobuf/message.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/api/etcd/etcd_error.h"
-#include "server/api/gateway/etcd_json.h"
 #include "server/api/gateway/etcd_json_reader.h"
 #include "server/wire/http/http_error.h"
 #include "server/wire/http/message_json.h"
+#include "server/wire/http/message_writer.h"
 #include "server/wire/rpc/status.h"
 
 namespace cairn::server {
@@ -90,16 +90,16 @@ class JsonCodec {
     return requests;
   }
 
-  absl::StatusOr<std::string> Write(std::string bytes) const {
-    const auto message = New(method_->output_type());
-    if (!message->ParseFromString(bytes)) return absl::InternalError("the answer has no JSON form");
-    const size_t size = std::exchange(bytes, {}).size();  // A large answer must not exist three times.
-    if (!is_etcd_) return ToJson(*message) + "\n";
-    std::string json = method_->server_streaming() ? "{\"result\":" : "";
-    json.reserve(size / 2 * 3);
-    AppendEtcdJson(*message, &json);
-    if (method_->server_streaming()) json += "}\n";
-    return json;
+  absl::StatusOr<std::string> Write(std::string_view bytes) const {
+    const bool is_wrapped = is_etcd_ && method_->server_streaming();
+    std::optional<std::string> json =
+        WriteMessageJson(*method_->output_type(), bytes, is_etcd_ ? JsonForm::kEtcd : JsonForm::kCairn,
+                         is_wrapped ? "{\"result\":" : "",
+                         is_wrapped ? "}\n"
+                         : is_etcd_ ? ""
+                                    : "\n");
+    if (!json.has_value()) return absl::InternalError("the answer has no JSON form");
+    return *std::move(json);
   }
 
  private:
@@ -174,7 +174,7 @@ class JsonCall final : public rpc::Call {
         workers_.answers, is_large,
         [codec = codec_, head = std::string(prefix), body = std::move(body)]() mutable {
           body.insert(0, head);
-          return codec.Write(std::move(body));
+          return codec.Write(body);
         },
         &JsonCall::Answer);
   }
@@ -188,7 +188,7 @@ class JsonCall final : public rpc::Call {
   // The stream begins with its first message, so that an earlier error decides the HTTP status.
   void Send(std::string message) override {
     if (finished_) return;
-    absl::StatusOr<std::string> line = codec_.Write(std::move(message));
+    absl::StatusOr<std::string> line = codec_.Write(message);
     if (!line.ok()) return FinishWithinSend(GrpcCode::kInternal, std::string(line.status().message()));
     if (reply_.has_value()) {
       stream_ = reply_->Stream(JsonAnswer(""));

@@ -29,10 +29,16 @@ std::string TextOf(const etcdserverpb::WatchResponse& response) {
     const bool last =
         i + 1 == response.events_size() || response.events(i + 1).kv().mod_revision() != revision;
     const bool put = event.type() == mvccpb::Event::PUT;
-    const KvJson data =
-        put ? KeyValueToJson(event.kv())
-            : KvJson{{"key", BytesToJson(event.kv().key())}, {"modRevision", std::to_string(revision)}};
-    text += EventText(last ? revision : 0, put ? "put" : "delete", data.dump());
+    JsonWriter data;
+    if (put) {
+      WriteKeyValue(event.kv(), data);
+    } else {
+      WriteKvBytes(event.kv().key(), data.BeginObject().Name("key"))
+          .Name("modRevision")
+          .QuotedNumber(revision)
+          .EndObject();
+    }
+    text += EventText(last ? revision : 0, put ? "put" : "delete", data.Take());
   }
   return text;
 }

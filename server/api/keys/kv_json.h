@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 
+#include "common/json_writer.h"
 #include "nlohmann/json.hpp"
 #include "proto/etcd/kv.pb.h"
 
@@ -15,8 +16,8 @@ namespace cairn::server {
 
 using KvJson = nlohmann::ordered_json;
 
-KvJson BytesToJson(const std::string& bytes);
-KvJson KeyValueToJson(const mvccpb::KeyValue& kv);
+JsonWriter& WriteKvBytes(const std::string& bytes, JsonWriter& json);
+JsonWriter& WriteKeyValue(const mvccpb::KeyValue& kv, JsonWriter& json);
 std::string LeaseText(int64_t lease);
 
 }  // namespace cairn::server

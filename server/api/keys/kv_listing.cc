@@ -37,8 +37,12 @@ class Listing final : public std::enable_shared_from_this<Listing> {
       if (result.error != ClientError::kOk) return self->reply_(AnswerOfError(result.error));
       etcdserverpb::RangeResponse response;
       CAIRN_CHECK(response.ParseFromString(result.body)) << "a range is answered with a RangeResponse";
-      self->count_ = response.count();
       if (self->read_.revision == 0) self->read_.revision = result.revision.value();
+      self->json_.BeginObject().Name("revision").QuotedNumber(self->read_.revision);
+      self->json_.Name("count")
+          .QuotedNumber(response.count())
+          .Name(self->names_ ? "keys" : "kvs")
+          .BeginList();
       self->ReadSome();
     });
   }
@@ -66,7 +70,7 @@ class Listing final : public std::enable_shared_from_this<Listing> {
         next_page_ = kv.key();
         return Answer();
       }
-      list_.push_back(names_ ? BytesToJson(kv.key()) : KeyValueToJson(kv));
+      names_ ? WriteKvBytes(kv.key(), json_) : WriteKeyValue(kv, json_);
       bytes_ += kv.key().size() + kv.value().size();
       next_ = kv.key() + '\0';
       ++listed_;
@@ -76,11 +80,9 @@ class Listing final : public std::enable_shared_from_this<Listing> {
   }
 
   void Answer() {
-    KvJson json = {{"revision", std::to_string(read_.revision)}, {"count", std::to_string(count_)}};
-    json[names_ ? "keys" : "kvs"] = std::move(list_);
-    HttpResponse response = HttpResponse::Text(200, "");
-    if (!next_page_.empty()) json["next"] = BytesToJson(next_page_);
-    response.body = json.dump() + "\n";
+    json_.EndList();
+    if (!next_page_.empty()) WriteKvBytes(next_page_, json_.Name("next"));
+    HttpResponse response = HttpResponse::Text(200, json_.EndObject().Take("\n"));
     response.content_type = "application/json";
     response.headers.emplace_back("x-cairn-revision", std::to_string(read_.revision));
     reply_(std::move(response));
@@ -92,8 +94,7 @@ class Listing final : public std::enable_shared_from_this<Listing> {
   HttpReply reply_;
   std::string next_;       // to be read
   std::string next_page_;  // the first key that is left to the next page
-  KvJson list_ = KvJson::array();
-  int64_t count_ = 0;
+  JsonWriter json_;
   int64_t listed_ = 0;
   size_t bytes_ = 0;
 };

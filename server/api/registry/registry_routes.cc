@@ -42,7 +42,14 @@ void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, JsonWorkers 
   routes.Change("drain", {Rule::kServiceWrite, kNeverLimited}, &Registry::Drain);
   routes.Change("set-status", {Rule::kServiceWrite, kNeverLimited}, &Registry::SetStatus);
   routes.Change("edit", Rule::kServiceWrite, &Registry::Edit);
-  routes.Read("discover", Rule::kServiceRead, &Registry::Discover);
+  routes.AddRead<v1::DiscoverRequest>(
+      "discover", Rule::kServiceRead,
+      [&registry, workers](v1::DiscoverRequest message, const HttpRequest&, HttpReply reply) {
+        const Caller caller = reply.caller();
+        registry.DiscoverEncoded(
+            caller, std::move(message),
+            AnswerEncodedInJson(*v1::DiscoverResponse::descriptor(), std::move(reply), workers.answers));
+      });
   routes.Read("pick", Rule::kServiceRead, &Registry::Pick);
   routes.Read("services", Rule::kServiceList, &Registry::ListServices);
   routes.Read("instances", Rule::kServiceList, &Registry::ListInstances);

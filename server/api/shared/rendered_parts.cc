@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/absl_view.h"
+
 namespace cairn::server {
 namespace {
 
@@ -23,20 +25,20 @@ std::shared_ptr<RenderedParts::Group> RenderedParts::GroupOf(const std::string& 
   return group;
 }
 
-RenderedParts::Text RenderedParts::Get(Group& group, std::string_view name, const Revisions& revisions,
-                                       absl::FunctionRef<std::string()> render) {
-  const absl::string_view key(name.data(), name.size());
-  {
-    const std::lock_guard lock(mutex_);
-    const auto found = group.parts.find(key);
-    if (found != group.parts.end() && found->second.first == revisions) return found->second.second;
-  }
-  std::string rendered = render();
+RenderedParts::Text RenderedParts::Find(const Group& group, std::string_view name,
+                                        const Revisions& revisions) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = group.parts.find(ToAbsl(name));
+  return found != group.parts.end() && found->second.first == revisions ? found->second.second : nullptr;
+}
+
+RenderedParts::Text RenderedParts::Keep(Group& group, std::string_view name, const Revisions& revisions,
+                                        std::string rendered) {
   rendered.shrink_to_fit();
   Text text = std::make_shared<const std::string>(std::move(rendered));
   const std::lock_guard lock(mutex_);
   if (group.is_dropped) return text;
-  auto& [known_revisions, known] = group.parts[key];
+  auto& [known_revisions, known] = group.parts[ToAbsl(name)];
   bytes_ -= group.bytes;
   group.bytes += text->size() + (known == nullptr ? name.size() + kBytesAroundPart : 0);
   if (known != nullptr) group.bytes -= known->size();

@@ -19,7 +19,6 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
-#include "absl/functional/function_ref.h"
 
 namespace cairn::server {
 
@@ -40,10 +39,10 @@ class RenderedParts {
 
   // `kind` has all else that the parts depend on, such as the route and a filter. Call it once for an answer.
   std::shared_ptr<Group> GroupOf(const std::string& kind);
-  // Calls `render` unless it has the part of these revisions. When the cache is full, it drops the groups
-  // that have been unused for longest.
-  Text Get(Group& group, std::string_view name, const Revisions& revisions,
-           absl::FunctionRef<std::string()> render);
+  // Returns null unless it has the part of these revisions.
+  Text Find(const Group& group, std::string_view name, const Revisions& revisions) const;
+  // When the cache is full, it drops the groups that have been unused for longest.
+  Text Keep(Group& group, std::string_view name, const Revisions& revisions, std::string rendered);
   size_t bytes() const;
 
  private:

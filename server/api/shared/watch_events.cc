@@ -5,69 +5,31 @@
 #include "server/wire/http/message_routes.h"
 
 namespace cairn::server {
-namespace {
 
-// Whoever is sent them gets them at about the same time.
-constexpr size_t kTextsKept = 64;
-constexpr size_t kTextBytesKept = 16 << 20;
-
-}  // namespace
-
-EventTexts::Bytes EventTexts::Find(const Bytes& response) const {
-  const auto known = texts_.find(response.get());
-  return known != texts_.end() && known->second.response.lock() == response ? known->second.text : nullptr;
-}
-
-EventTexts::Bytes EventTexts::Of(const Bytes& response) {
-  if (Bytes known = Find(response)) return known;
-  auto text = std::make_shared<const std::string>(write_(*response));
-  Keep(response, text);
-  return text;
-}
-
-void EventTexts::Keep(const Bytes& response, const Bytes& text) {
-  if (texts_.size() >= kTextsKept || bytes_ + text->size() > kTextBytesKept) {
-    texts_.clear();
-    bytes_ = 0;
-  }
-  bytes_ += text->size();
-  texts_[response.get()] = {response, text};
-}
-
-void EventTexts::WriteOnWorker(rpc::RequestWorker& worker, const Caller& caller, const Bytes& response,
-                               Done done) {
-  const auto [waiting, is_first] = unwritten_.try_emplace(response);
-  waiting->second.push_back(std::move(done));
-  if (!is_first) return;
-  const auto text = std::make_shared<std::string>();
-  // Each stream waits for at most one text, so these jobs need no limit.
-  worker.Run(
-      caller, /*bytes=*/0,
-      [write = write_, response, text] {
-        *text = write(*response);
-        return absl::OkStatus();
-      },
-      [self = shared_from_this(), response, text](const absl::Status& status) {
-        if (status.ok()) self->Keep(response, text);
-        const auto written = self->unwritten_.extract(response);
-        for (const Done& each : written.mapped()) each(status.ok() ? absl::StatusOr<Bytes>(text) : status);
-      });
+std::shared_ptr<const WrittenEvent> EventTexts::Of(const std::shared_ptr<const std::string>& response) {
+  AnswerKey key = KeyOf(response.get());
+  if (auto known = written.Find(key)) return known;
+  return written.Keep(std::move(key), {response, write(*response)});
 }
 
 bool WatchEventStream::OnResponse(std::shared_ptr<const std::string> response) {
-  if (response->size() > kMaxJsonBytesOnLoop && texts_->Find(response) == nullptr) {
-    awaits_text_ = true;
-    texts_->WriteOnWorker(worker_, caller_, response,
-                          lifetime_.Guard([this](const auto& text) { OnText(text); }));
-    return false;
-  }
-  return Send(*texts_->Of(response));
+  if (response->size() <= kMaxJsonBytesOnLoop) return Send(texts_->Of(response)->text);
+  AnswerKey key = EventTexts::KeyOf(response.get());
+  if (const auto known = texts_->written.Find(key)) return Send(known->text);
+  auto write = [write = texts_->write, response] { return WrittenEvent{response, write(*response)}; };
+  awaits_text_ = true;
+  SharedAnswers<WrittenEvent>::Done done = lifetime_.Guard([this](const auto& event) { OnText(event); });
+  // Each stream waits for at most one text, so these jobs need no limit.
+  if (!texts_->written.Join(key, caller_, done))
+    texts_->written.WriteOnWorker(
+        worker_, {.key = std::move(key), .caller = caller_, .write = std::move(write)}, std::move(done));
+  return false;
 }
 
-void WatchEventStream::OnText(const absl::StatusOr<EventTexts::Bytes>& text) {
+void WatchEventStream::OnText(const absl::StatusOr<std::shared_ptr<const WrittenEvent>>& event) {
   awaits_text_ = false;
-  if (!text.ok()) return End(text.status());
-  if (Send(**text)) OnWritable();
+  if (!event.ok()) return End(event.status());
+  if (Send((*event)->text)) OnWritable();
 }
 
 void WatchEventStream::OnWritable() {

@@ -7,51 +7,45 @@
 
 #include <cstddef>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/lifetime.h"
 #include "server/api/shared/server_sent_events.h"
+#include "server/api/shared/shared_answers.h"
 #include "server/core/kernel/table_watch.h"
 #include "server/wire/http/http_error.h"
 #include "server/wire/http/http_router.h"
 #include "server/wire/http/message_json.h"
+#include "server/wire/http/message_writer.h"
 #include "server/wire/rpc/request_worker.h"
 
 namespace cairn::server {
 
-class EventTexts : public std::enable_shared_from_this<EventTexts> {
- public:
-  using Bytes = std::shared_ptr<const std::string>;
-  using Write = std::function<std::string(const std::string& response)>;
+struct WrittenEvent {
+  std::shared_ptr<const std::string> response;  // Its address is the key, so no other response may get that.
+  std::string text;
+};
+inline size_t PrepareForSharing(WrittenEvent& event) {
+  return event.response->size() + event.text.capacity();
+}
 
-  explicit EventTexts(Write write) : write_(std::move(write)) {}
+// The texts of one route.
+struct EventTexts {
+  static constexpr size_t kBytesKept = 16 << 20;  // All watches get a response at about the same time.
 
-  Bytes Of(const Bytes& response);
-  // The same for a large response: `worker` writes the text, and `done` runs in a later iteration of the
-  // loop.
-  using Done = std::function<void(const absl::StatusOr<Bytes>& text)>;
-  void WriteOnWorker(rpc::RequestWorker& worker, const Caller& caller, const Bytes& response, Done done);
-  // Returns null if the response has no text yet.
-  Bytes Find(const Bytes& response) const;
+  static AnswerKey KeyOf(const std::string* response) {
+    return {.question = absl::StrCat(absl::Hex(response))};
+  }
+  // Writes the text unless it has it.
+  std::shared_ptr<const WrittenEvent> Of(const std::shared_ptr<const std::string>& response);
 
- private:
-  struct Text {
-    std::weak_ptr<const std::string> response;  // another may have its address later
-    Bytes text;
-  };
-  void Keep(const Bytes& response, const Bytes& text);
-
-  const Write write_;
-  std::map<Bytes, std::vector<Done>> unwritten_;
-  std::map<const std::string*, Text> texts_;  // few
-  size_t bytes_ = 0;                          // put there since it was empty
+  std::function<std::string(const std::string& response)> write;
+  SharedAnswers<WrittenEvent> written = SharedAnswers<WrittenEvent>(kBytesKept);
 };
 
 // The stream of one watch.
@@ -69,7 +63,7 @@ class WatchEventStream final : public TableWatchSink, public ServerSentEvents {
   void set_watch(std::unique_ptr<TableWatch> watch) { watch_ = std::move(watch); }
 
  private:
-  void OnText(const absl::StatusOr<EventTexts::Bytes>& text);
+  void OnText(const absl::StatusOr<std::shared_ptr<const WrittenEvent>>& event);
   void OnWritable() override;
   void OnClosed() override { watch_.reset(); }
 
@@ -87,11 +81,16 @@ template <typename Service, typename Request, typename Response>
 HttpHandler WatchEvents(Service& service, rpc::RequestWorker& worker,
                         absl::Status (*resume)(const std::string& last_id, Request* request),
                         std::string (*head)(const Response& response), const StreamChecks& offered = {}) {
-  const auto texts = std::make_shared<EventTexts>([head](const std::string& serialized) {
+  const auto texts = std::make_shared<EventTexts>();
+  texts->write = [head](const std::string& serialized) {
     Response response;
-    if (response.ParseFromString(serialized)) return head(response) + "data: " + ToJson(response) + "\n\n";
-    return ErrorEvent(absl::InternalError("a change cannot be shown: it is malformed"));
-  });
+    std::optional<std::string> text;
+    if (response.ParseFromString(serialized))
+      text = WriteMessageJson(*Response::descriptor(), serialized, JsonForm::kCairn,
+                              head(response) + "data: ", "\n\n");
+    return text ? *std::move(text)
+                : ErrorEvent(absl::InternalError("a change cannot be shown: it is malformed"));
+  };
   return [&service, &worker, resume, texts, offered](HttpRequest http, HttpReply reply) {
     const absl::StatusOr<StreamChecks> checks = offered.AskedBy(&http);
     if (!checks.ok()) return reply(JsonError(checks.status()));

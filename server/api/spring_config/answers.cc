@@ -12,7 +12,9 @@
 #include "common/formats/spring_profiles.h"
 #include "common/formats/tree_builder.h"
 #include "common/formats/tree_files.h"
+#include "common/json_writer.h"
 #include "common/message_text.h"
+#include "google/protobuf/io/coded_stream.h"
 #include "proto/cairn/v1/config.pb.h"
 #include "server/api/spring_config/nested_document.h"
 #include "server/api/spring_config/placeholders.h"
@@ -36,6 +38,16 @@ HttpResponse JsonDocument(std::string body) {
   return response;
 }
 
+// The header is the first field. It has the store's revision, which changes with any write.
+std::string_view WithoutHeader(std::string_view config) {
+  google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(config.data()),
+                                               static_cast<int>(config.size()));
+  uint32_t bytes = 0;
+  const bool has_header = input.ReadTag() >> 3 == v1::GetConfigResponse::kHeaderFieldNumber &&
+                          input.ReadVarint32(&bytes) && input.Skip(static_cast<int>(bytes));
+  return has_header ? config.substr(static_cast<size_t>(input.CurrentPosition())) : config;
+}
+
 // The result is valid until `parent` gets another child.
 Node& AddChild(Node& parent, std::string key, Node::Kind kind, std::string text = "") {
   Node& child = parent.children.emplace_back(formats::MakeNode(kind, {}, std::move(text)));
@@ -44,25 +56,28 @@ Node& AddChild(Node& parent, std::string key, Node::Kind kind, std::string text 
 }
 
 HttpResponse EnvironmentAnswer(const ConfigRequest& request, ReadSources sources) {
-  using Kind = Node::Kind;
-  Node root = formats::MakeNode(Kind::kMap, {});
-  AddChild(root, "name", Kind::kString, absl::StrJoin(request.applications, ","));
-  Node& profiles = AddChild(root, "profiles", Kind::kList);
-  for (const std::string& profile : request.profiles) AddChild(profiles, "", Kind::kString, profile);
-  AddChild(root, "label", request.label.has_value() ? Kind::kString : Kind::kNull,
-           request.label.value_or(""));
-  AddChild(root, "version", Kind::kString,
-           absl::StrFormat("%016x", XXH3_64bits(sources.versions.data(), sources.versions.size())));
-  AddChild(root, "state", Kind::kNull);
-  Node& list = AddChild(root, "propertySources", Kind::kList);
+  JsonWriter json;
+  json.BeginObject()
+      .Name("name")
+      .String(absl::StrJoin(request.applications, ","))
+      .Name("profiles")
+      .BeginList();
+  for (const std::string& profile : request.profiles) json.String(profile);
+  json.EndList().Name("label");
+  request.label.has_value() ? json.String(*request.label) : json.Null();
+  json.Name("version").String(
+      absl::StrFormat("%016x", XXH3_64bits(sources.versions.data(), sources.versions.size())));
+  json.Name("state").Null().Name("propertySources").BeginList();
   for (size_t i = 0; i < sources.names.size(); ++i) {
-    Node& source = AddChild(list, "", Kind::kMap);
-    AddChild(source, "name", Kind::kString, sources.names[i]);
-    Node& values = AddChild(source, "source", Kind::kMap);
-    for (auto* entry : InOrder(sources.properties[i]))
-      AddChild(values, entry->first, entry->second.kind, std::move(entry->second.text));
+    json.BeginObject().Name("name").String(sources.names[i]).Name("source").BeginObject();
+    for (const auto* entry : InOrder(sources.properties[i])) {
+      const auto& [name, property] = *entry;
+      json.Name(name);
+      property.kind == Node::Kind::kString ? json.String(property.text) : json.Raw(property.text);
+    }
+    json.EndObject().EndObject();
   }
-  return JsonDocument(formats::WriteCompact(root) + '\n');
+  return JsonDocument(json.EndList().EndObject().Take("\n"));
 }
 
 absl::StatusOr<HttpResponse> MergedAnswer(const ConfigRequest& request, std::vector<Properties> layers) {
@@ -144,6 +159,19 @@ absl::StatusOr<HttpResponse> PlainFileAnswer(const ConfigRequest& request,
 }
 
 }  // namespace
+
+AnswerKey KeyOfAnswer(const ConfigRequest& request, const std::vector<FetchedSource>& sources) {
+  AnswerKey key{.question = absl::StrCat(static_cast<int>(request.form), " ", request.resolves_placeholders,
+                                         " ", request.label.has_value(), " ", request.applications.size(),
+                                         " ", request.profiles.size(), " ")};
+  for (const std::string& part :
+       {request.tenant, request.label.value_or(""), request.merged_name, request.file})
+    key.Add(part);
+  for (const std::string& name : request.applications) key.Add(name);
+  for (const std::string& name : request.profiles) key.Add(name);
+  for (const FetchedSource& source : sources) key.Add(WithoutHeader(source.config));
+  return key;
+}
 
 absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,
                                          const std::vector<FetchedSource>& sources) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "server/api/shared/shared_answers.h"
 #include "server/api/spring_config/config_request.h"
 #include "server/wire/http/http_message.h"
 
@@ -17,6 +18,9 @@ struct FetchedSource {
   SourceName name;
   std::string config;  // an encoded cairn.v1.GetConfigResponse
 };
+
+// The key has all that this caller has fetched, so a shared answer shows nothing more.
+AnswerKey KeyOfAnswer(const ConfigRequest& request, const std::vector<FetchedSource>& sources);
 
 // The strongest source comes first.
 absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,

@@ -44,11 +44,11 @@ v1::WatchConfigResponse WithoutItems(const std::string& bytes) {
 
 class EnvironmentStream final : public ServerSentEvents {
  public:
-  EnvironmentStream(Loop& loop, Config& config, SharedEvents& events, StreamWish wish, const Caller& caller)
+  EnvironmentStream(Loop& loop, Config& config, SpringAnswers& answers, StreamWish wish, const Caller& caller)
       : ServerSentEvents(wish.checks),
         loop_(loop),
         config_(config),
-        events_(events),
+        answers_(answers),
         wish_(std::move(wish)),
         caller_(caller) {}
 
@@ -97,7 +97,7 @@ class EnvironmentStream final : public ServerSentEvents {
   // A slow client skips to the newest state. An event waits until all watches show the member's present
   // revision, because one release of a parent can change several sources.
   void SendNews() {
-    std::string key = wish_.path, unknown;
+    std::string key = "event " + wish_.path, unknown;
     for (const Source& source : sources_) {
       if (source.version.empty()) return;
       if (!source.watch->IsCurrent()) return SendAfter(absl::Milliseconds(50));
@@ -107,20 +107,37 @@ class EnvironmentStream final : public ServerSentEvents {
     }
     has_news_ = false;
     awaits_text_ = true;
-    events_.Get(
-        key, caller_, wish_.request, [this] { return Fetch(); },
-        lifetime_.Guard([this, revision = revision_, unknown](const SharedEvents::Text& text) {
-          if (!text.ok()) return End(text.status());
+    SharedAnswers<HttpResponse>::Done send =
+        lifetime_.Guard([this, revision = revision_, unknown](const auto& event) {
+          if (!event.ok()) return End(event.status());
           awaits_text_ = false;
           // The shared text cannot have this field, because a deleted namespace has the same version.
-          is_full_ = !Send(absl::StrCat("id: ", revision, "\nevent: environment\ndata: {\"unknown\":[",
-                                        unknown, "],", absl::string_view(**text).substr(1), "\n\n"));
+          is_full_ =
+              !Send(absl::StrCat("id: ", revision, "\nevent: environment\ndata: {\"unknown\":[", unknown,
+                                 "],", absl::string_view((*event)->content()).substr(1), "\n\n"));
           SendAfter(absl::ZeroDuration());
-        }));
+        });
+    GetEvent({.question = std::move(key)}, std::move(send));
+  }
+
+  // Rights do not change the text, because a watch ends if its caller may not read a secret.
+  void GetEvent(AnswerKey key, SharedAnswers<HttpResponse>::Done done) {
+    if (auto known = answers_.kept.Find(key)) return done(std::move(known));
+    if (answers_.kept.Join(key, caller_, done)) return;
+    absl::StatusOr<std::vector<FetchedSource>> sources = Fetch();
+    if (!sources.ok()) return done(sources.status());
+    size_t bytes = key.question.size();
+    for (const FetchedSource& source : *sources) bytes += source.config.size();
+    auto write = [request = wish_.request, sources = *std::move(sources)] {
+      return HttpResponse::Text(200, WriteEvent(request, sources));
+    };
+    answers_.kept.WriteOnWorker(answers_.worker,
+                                {std::move(key), caller_, bytes, wish_.request.tenant, std::move(write)},
+                                std::move(done));
   }
 
   // Fails if a read must wait, because it could then show other versions than the watches have.
-  SharedEvents::Fetched Fetch() {
+  absl::StatusOr<std::vector<FetchedSource>> Fetch() {
     std::vector<FetchedSource> fetched;
     size_t bytes = 0;
     for (const Source& source : sources_) {
@@ -155,7 +172,7 @@ class EnvironmentStream final : public ServerSentEvents {
 
   Loop& loop_;
   Config& config_;
-  SharedEvents& events_;
+  SpringAnswers& answers_;
   const StreamWish wish_;
   const Caller caller_;
   std::vector<std::string> secret_sources_;
@@ -191,10 +208,10 @@ absl::StatusOr<StreamWish> StreamWish::Of(HttpRequest http, const ConfigRequest&
   return wish;
 }
 
-void StreamEnvironment(Loop& loop, Config& config, SharedEvents& events, StreamWish wish, HttpReply reply) {
+void StreamEnvironment(Loop& loop, Config& config, SpringAnswers& answers, StreamWish wish, HttpReply reply) {
   if (reply.HasHungUp()) return;
   const auto stream =
-      std::make_shared<EnvironmentStream>(loop, config, events, std::move(wish), reply.caller());
+      std::make_shared<EnvironmentStream>(loop, config, answers, std::move(wish), reply.caller());
   if (const absl::Status status = stream->Watch(); !status.ok()) return reply(JsonError(status));
   stream->Begin(std::move(reply));
 }

@@ -8,10 +8,17 @@
 #include <string>
 
 #include "server/api/shared/server_sent_events.h"
-#include "server/api/spring_config/shared_events.h"
+#include "server/api/shared/shared_answers.h"
+#include "server/api/spring_config/answers.h"
 #include "server/services/config/config.h"
 
 namespace cairn::server::spring {
+
+// The answers and events that Spring's clients share.
+struct SpringAnswers {
+  rpc::RequestWorker& worker;
+  SharedAnswers<HttpResponse> kept = SharedAnswers<HttpResponse>(16 << 20);
+};
 
 struct StreamWish {
   // Reads the client's identity from the query, and the revision from the header Last-Event-ID.
@@ -25,7 +32,7 @@ struct StreamWish {
 };
 
 // The references must outlive the client's connection.
-void StreamEnvironment(Loop& loop, Config& config, SharedEvents& events, StreamWish wish, HttpReply reply);
+void StreamEnvironment(Loop& loop, Config& config, SpringAnswers& answers, StreamWish wish, HttpReply reply);
 
 }  // namespace cairn::server::spring
 

@@ -53,8 +53,9 @@ Property PropertyOf(const Node& leaf, bool is_in_file) {
 
 // A property that is set again keeps its first place.
 void SetProperty(const std::string& key, Property property, Properties* out) {
-  const auto [entry, is_new] = out->try_emplace(key);
-  if (!is_new) property.place = entry->second.place;
+  const size_t before = out->size();
+  const auto entry = out->try_emplace(out->end(), key);  // Most keys arrive in order.
+  if (out->size() == before) property.place = entry->second.place;
   entry->second = std::move(property);
 }
 
@@ -100,11 +101,14 @@ std::vector<Properties::value_type*> InOrder(Properties& properties) {
   std::vector<Properties::value_type*> ordered;
   ordered.reserve(properties.size());
   for (Properties::value_type& entry : properties) ordered.push_back(&entry);
-  std::ranges::sort(ordered, [](const auto* one, const auto* other) { return ComesBefore(*one, *other); });
+  const auto precedes = [](const auto* one, const auto* other) { return ComesBefore(*one, *other); };
+  // Plain items are in order already.
+  if (!std::ranges::is_sorted(ordered, precedes)) std::ranges::sort(ordered, precedes);
   return ordered;
 }
 
 Properties MergeLayers(std::vector<Properties> layers) {
+  std::erase_if(layers, [](const Properties& layer) { return layer.empty(); });
   if (layers.size() == 1) return std::move(layers.front());
   formats::LayerMerge merge;
   Properties merged;
@@ -127,10 +131,16 @@ absl::StatusOr<Properties> SourceReader::Read(const std::string& name_space,
   for (const v1::ConfigItem& item : config.items()) {
     if (!item.key().starts_with(formats::kPlainFileMark)) items.push_back(&item);
   }
-  std::ranges::stable_sort(items, {}, LayerOf);
+  if (!std::ranges::is_sorted(items, {}, LayerOf)) std::ranges::stable_sort(items, {}, LayerOf);
   std::vector<Properties> layers(2 * kLayersOfHalf);
   named_profiles_.clear();
   for (const v1::ConfigItem* item : items) {
+    if (item->format() <= v1::CONFIG_FORMAT_TEXT) {
+      BeginDocument(item->key().size());
+      if (!Count(item->key().size() + item->value().size())) return AnswerTooLarge();
+      AddProperty(item->key(), {.text = item->value()}, &layers[LayerOf(item)]);
+      continue;
+    }
     const absl::StatusOr<std::vector<Node>> documents = DocumentsOf(*item);
     if (!documents.ok()) {
       // Applications log this text, and the cause quotes the item.
@@ -173,8 +183,7 @@ bool SourceReader::FlattenDocuments(const std::vector<Node>& documents, const v1
   for (auto document = documents.rbegin(); document != documents.rend(); ++document) {
     // An empty document sets nothing, but an item that is only null is an empty property.
     if (document->IsNull() && (is_file || documents.size() > 1)) continue;
-    place_.item_bytes = is_file ? 0 : item.key().size();
-    place_.document += order_ == DocumentOrder::kStrongestFirst ? 1 : -1;
+    BeginDocument(is_file ? 0 : item.key().size());
     // The key of a whole file is no prefix. Spring names a root that is no map "document".
     const std::string prefix = !is_file ? item.key() : document->IsMap() ? "" : "document";
     if (!Flatten(*document, {prefix}, &layers.emplace_back())) return false;
@@ -184,16 +193,29 @@ bool SourceReader::FlattenDocuments(const std::vector<Node>& documents, const v1
   return true;
 }
 
+void SourceReader::BeginDocument(size_t item_bytes) {
+  place_.item_bytes = item_bytes;
+  place_.document += order_ == DocumentOrder::kStrongestFirst ? 1 : -1;
+}
+
+bool SourceReader::Count(size_t bytes) {
+  bytes_ += bytes;
+  return bytes_ <= kMaxAnswerBytes && ++values_ <= kMaxAnswerValues;
+}
+
+void SourceReader::AddProperty(const std::string& key, Property property, Properties* out) {
+  ++place_.index;
+  property.place = place_;
+  SetProperty(key, std::move(property), out);
+}
+
 bool SourceReader::Flatten(const Node& node, const Branch& branch, Properties* out) {
-  bytes_ += branch.key.size() + node.text.size();
-  if (bytes_ > kMaxAnswerBytes || ++values_ > kMaxAnswerValues) return false;
+  if (!Count(branch.key.size() + node.text.size())) return false;
   const bool is_in_file = place_.item_bytes == 0;
   if (node.children.empty() && !node.IsMap()) {
     Property property = PropertyOf(node, is_in_file);
-    ++place_.index;
-    property.place = place_;
     property.map_bytes = branch.map_bytes;
-    SetProperty(branch.key, std::move(property), out);
+    AddProperty(branch.key, std::move(property), out);
   }
   for (size_t i = 0; i < node.children.size(); ++i) {
     const Node& child = node.children[i];

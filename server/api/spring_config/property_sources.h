@@ -75,7 +75,10 @@ class SourceReader {
   };
 
   absl::StatusOr<std::vector<formats::Node>> DocumentsOf(const v1::ConfigItem& item);
+  void BeginDocument(size_t item_bytes);
+  void AddProperty(const std::string& key, Property property, Properties* out);
   // These return false beyond the limits.
+  bool Count(size_t bytes);  // of one value
   bool FlattenDocuments(const std::vector<formats::Node>& documents, const v1::ConfigItem& item,
                         Properties* out);
   bool Flatten(const formats::Node& node, const Branch& branch, Properties* out);

@@ -134,7 +134,6 @@ class SpringConfigApi final : public Api {
     std::vector<spring::FetchedSource> sources;
     size_t bytes = 0;  // of `sources`
     absl::Duration asked_at;
-    HttpResponse answer;
   };
 
   void ReadLocally(std::unique_ptr<Call> call) {
@@ -145,7 +144,7 @@ class SpringConfigApi final : public Api {
   // The split does not depend on the caller, so a narrow role needs no right on the names that are not meant.
   void FetchSources(std::unique_ptr<Call> call) {
     if (std::optional<spring::StreamWish>& wish = call->stream; wish.has_value())
-      return spring::StreamEnvironment(kernel_.loop(), config_, events_, *std::move(wish),
+      return spring::StreamEnvironment(kernel_.loop(), config_, shared_, *std::move(wish),
                                        std::move(call->reply));
     // A deleted namespace keeps its head, but has no release.
     const auto exists = [this](const std::string& name_space) {
@@ -203,32 +202,37 @@ class SpringConfigApi final : public Api {
     });
   }
 
-  // The second callback owns the call, so that the reply stays on the loop.
   void AnswerOnWorker(std::unique_ptr<Call> owned) {
-    Call* call = owned.get();
-    worker_.Run(
-        call->reply.WaitingCaller(), kSpringCallBytes + call->bytes,
-        [call]() -> absl::Status {
-          absl::StatusOr<HttpResponse> answer = spring::WriteAnswer(call->request, call->sources);
-          if (!answer.ok()) return answer.status();
-          call->answer = *std::move(answer);
-          return absl::OkStatus();
-        },
-        [this, owned = std::move(owned)](const absl::Status& status) { Finish(*owned, status); },
-        call->request.tenant);
+    Call& call = *owned;
+    AnswerKey key = spring::KeyOfAnswer(call.request, call.sources);
+    if (const auto known = shared_.kept.Find(key)) return Finish(call, known);
+    const Caller caller = call.reply.WaitingCaller();
+    auto write = [request = call.request, sources = std::move(call.sources)] {
+      return spring::WriteAnswer(request, sources);
+    };
+    SharedAnswers<HttpResponse>::Done done = [this, owned = std::move(owned)](const auto& answer) {
+      Finish(*owned, answer);
+    };
+    if (shared_.kept.Join(key, caller, done)) return;
+    shared_.kept.WriteOnWorker(
+        worker_,
+        {std::move(key), caller, kSpringCallBytes + call.bytes, call.request.tenant, std::move(write)},
+        std::move(done));
   }
 
-  void Finish(Call& call, const absl::Status& status) {
+  void Finish(Call& call, const absl::StatusOr<std::shared_ptr<const HttpResponse>>& written) {
+    const absl::Status& status = written.status();
     if (absl::IsFailedPrecondition(status)) return call.reply(JsonError(status, "publish a corrected item"));
     if (absl::IsNotFound(status))
       return call.reply(JsonError(status, "publish it with cairn config set NAMESPACE /FILE --file FILE"));
     if (!status.ok()) return call.reply(JsonError(status));
     ++answers_;
+    HttpResponse answer = **written;
     if (call.stale_ms.has_value()) {
       ++stale_answers_;
-      call.answer.headers.emplace_back("x-cairn-stale-ms", std::to_string(*call.stale_ms));
+      answer.headers.emplace_back("x-cairn-stale-ms", std::to_string(*call.stale_ms));
     }
-    call.reply(std::move(call.answer));
+    call.reply(std::move(answer));
   }
 
   Kernel& kernel_;
@@ -241,7 +245,7 @@ class SpringConfigApi final : public Api {
   // Large puts would wait behind these requests on the member's shared worker. The thread starts on first
   // use.
   rpc::RequestWorker worker_;
-  spring::SharedEvents events_{worker_};
+  spring::SpringAnswers shared_{worker_};
   std::map<const Call*, std::unique_ptr<Timer>> waiting_;  // for a place among canaries
   Lifetime lifetime_;
 };

@@ -48,20 +48,31 @@ const KnownError& Known(int code) {
 
 int64_t WallMs() { return absl::ToUnixMillis(absl::Now()); }
 
-V2Json V2NodeJson(const internal::V2Node& node, int64_t now_ms) {
-  V2Json json = V2Json::object();
-  if (node.path() != "/") json["key"] = node.path();
-  if (node.dir()) json["dir"] = true;
-  if (node.has_value()) json["value"] = node.value();
+JsonWriter& BeginV2Node(const internal::V2Node& node, int64_t now_ms, JsonWriter& json) {
+  json.BeginObject();
+  if (node.path() != "/") json.Open(R"("key":)").String(node.path());
+  if (node.dir()) json.Name("dir").Bool(true);
+  if (node.has_value()) json.Open(R"("value":)").String(node.value());
   if (node.expires_ms() != 0) {
     const int64_t left_ms = node.expires_ms() - now_ms;
-    json["expiration"] = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(node.expires_ms()),
-                                          absl::UTCTimeZone());
-    json["ttl"] = std::max<int64_t>((left_ms + 999) / 1000, 1);
+    json.Name("expiration")
+        .String(absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(node.expires_ms()),
+                                 absl::UTCTimeZone()));
+    json.Name("ttl").Number(std::max<int64_t>((left_ms + 999) / 1000, 1));
   }
-  if (node.modified() != 0) json["modifiedIndex"] = node.modified();
-  if (node.created() != 0) json["createdIndex"] = node.created();
+  if (node.modified() != 0) json.Open(R"("modifiedIndex":)").Number(node.modified());
+  if (node.created() != 0) json.Open(R"("createdIndex":)").Number(node.created());
   return json;
+}
+
+std::string V2ChangeText(std::string_view action, const internal::V2Node* node,
+                         const internal::V2Node* previous) {
+  const int64_t now_ms = WallMs();
+  JsonWriter json;
+  json.BeginObject().Name("action").String(action);
+  if (node != nullptr) BeginV2Node(*node, now_ms, json.Name("node")).EndObject();
+  if (previous != nullptr) BeginV2Node(*previous, now_ms, json.Name("prevNode")).EndObject();
+  return json.EndObject().Take("\n");
 }
 
 std::string V2Text(const V2Json& json) {
@@ -79,10 +90,10 @@ HttpResponse V2Head(Kernel& kernel, int64_t index) {
   return response;
 }
 
-HttpResponse V2Answer(Kernel& kernel, int status, const V2Json& json, int64_t index) {
+HttpResponse V2Answer(Kernel& kernel, int status, std::string text, int64_t index) {
   HttpResponse response = V2Head(kernel, index);
   response.status = status;
-  response.body = V2Text(json);
+  response.body = std::move(text);
   return response;
 }
 
@@ -90,7 +101,8 @@ HttpResponse V2ErrorAnswer(Kernel& kernel, const V2Error& error, int64_t index) 
   const KnownError& known = Known(error.code);
   return V2Answer(
       kernel, known.status,
-      {{"errorCode", known.code}, {"message", known.message}, {"cause", error.cause}, {"index", index}},
+      V2Text(
+          {{"errorCode", known.code}, {"message", known.message}, {"cause", error.cause}, {"index", index}}),
       index);
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 
+#include "common/json_writer.h"
 #include "nlohmann/json.hpp"
 #include "proto/errors.h"
 #include "proto/internal/v2keys.pb.h"
@@ -21,13 +22,16 @@ using V2Json = nlohmann::ordered_json;
 // The time of day in milliseconds since the epoch.
 int64_t WallMs();
 
-// Without `nodes`.
-V2Json V2NodeJson(const internal::V2Node& node, int64_t now_ms);
+// Begins the node's object. The caller may add `nodes`, and ends it.
+JsonWriter& BeginV2Node(const internal::V2Node& node, int64_t now_ms, JsonWriter& json);
+// Null nodes are left out.
+std::string V2ChangeText(std::string_view action, const internal::V2Node* node,
+                         const internal::V2Node* previous);
 
 std::string V2Text(const V2Json& json);
 
 // With the headers of /v2: X-Etcd-Index is `index`.
-HttpResponse V2Answer(Kernel& kernel, int status, const V2Json& json, int64_t index);
+HttpResponse V2Answer(Kernel& kernel, int status, std::string text, int64_t index);
 // {"errorCode", "message", "cause", "index"}
 HttpResponse V2ErrorAnswer(Kernel& kernel, const V2Error& error, int64_t index);
 // What the kernel says: 301 without a leader, 300 else.

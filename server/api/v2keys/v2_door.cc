@@ -32,14 +32,12 @@ std::string CountedAs(const V2Command& command) {
 
 HttpResponse AnswerOfChange(Kernel& kernel, const internal::V2Result& result, bool without_nodes,
                             int64_t index) {
-  const int64_t now_ms = WallMs();
   const bool created = result.action() == "create" || (result.action() == "set" && !result.has_previous());
-  V2Json json = {{"action", result.action()}};
-  if (!without_nodes) {
-    json["node"] = V2NodeJson(result.node(), now_ms);
-    if (result.has_previous()) json["prevNode"] = V2NodeJson(result.previous(), now_ms);
-  }
-  return V2Answer(kernel, created ? 201 : 200, json, index);
+  const bool has_previous = !without_nodes && result.has_previous();
+  return V2Answer(kernel, created ? 201 : 200,
+                  V2ChangeText(result.action(), without_nodes ? nullptr : &result.node(),
+                               has_previous ? &result.previous() : nullptr),
+                  index);
 }
 
 // A member that stops, is behind, damaged or overloaded could not judge the right, and says so.
@@ -99,8 +97,7 @@ void V2Door::Read(const V2Request& request, HttpReply reply) {
                  if (result.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, result.error));
                  if (result.refused.code != 0)
                    return reply(V2ErrorAnswer(kernel_, result.refused, result.revision));
-                 reply(V2Answer(kernel_, 200, {{"action", "get"}, {"node", std::move(result.node)}},
-                                result.revision));
+                 reply(V2Answer(kernel_, 200, std::move(result.text), result.revision));
                }));
   });
   if (!request.quorum) return read(ClientError::kOk);

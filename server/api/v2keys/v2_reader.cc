@@ -82,7 +82,9 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
     if (answer_.error != ClientError::kOk) return done_(std::move(answer_));
     if (path_ == "/" || file_.kvs().empty()) return ReadKeys();
     const std::optional<internal::V2Mark> ttl = ttl_ ? std::optional(ParseV2Mark(*ttl_)) : std::nullopt;
-    answer_.node = V2NodeJson(NodeOfKey(file_.kvs(0), ttl ? &*ttl : nullptr), WallMs());
+    internal::V2Node node;
+    FillNodeOfKey(file_.kvs(0), ttl ? &*ttl : nullptr, &node);
+    answer_.text = V2ChangeText("get", &node, nullptr);
     done_(std::move(answer_));
   }
 
@@ -107,7 +109,8 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
   void OnKeys(const storage::Result& result) {
     answer_.error = result.error;
     if (result.error != ClientError::kOk) return done_(std::move(answer_));
-    const etcdserverpb::RangeResponse response = ParseRange(result);
+    etcdserverpb::RangeResponse& response = page_;
+    CAIRN_CHECK(response.ParseFromString(result.body)) << "a range is answered with a RangeResponse";
     const size_t below = storage::BelowV2Path(path_).size();
     for (const mvccpb::KeyValue& kv : response.kvs()) {
       if (kv.key() < next_) continue;  // in a directory that is known
@@ -117,7 +120,7 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
       // What is no v2 path shows no directory: that may be for the next key in it to do.
       if (recursive_ || slash == std::string::npos || !storage::IsV2Path(kv.key())) {
         bytes_ += kv.key().size() + kv.value().size();
-        next_ = kv.key() + '\0';
+        next_.assign(kv.key()).push_back('\0');
       } else {
         next_ = kv.key().substr(0, slash) + static_cast<char>('/' + 1);  // behind all in that directory
       }
@@ -129,7 +132,10 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
       internal::V2Node base;
       base.set_path(path_);
       base.set_dir(true);
-      answer_.node = tree_.ToJson(mark_ ? NodeOfMark(path_, *mark_) : base, WallMs());
+      JsonWriter json;
+      json.BeginObject().Name("action").String("get").Name("node");
+      tree_.Write(mark_ ? NodeOfMark(path_, *mark_) : base, json);
+      answer_.text = json.EndObject().Take("\n");
     } else {
       answer_.refused = {storage::kV2KeyNotFound, path_};
     }
@@ -144,8 +150,9 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
   V2ReadResult answer_;
   int started_ = 0;
   etcdserverpb::RangeResponse file_;
+  etcdserverpb::RangeResponse page_;  // kept for its memory
   std::optional<storage::TableValue> mark_, ttl_;
-  V2Tree tree_{path_, recursive_};
+  V2Tree tree_{path_, recursive_, WallMs()};
   std::string next_ = storage::BelowV2Path(path_);
   std::string end_ = next_;
   size_t names_ = 0;  // that were read, hidden ones too; without `recursive` a directory is one

@@ -20,7 +20,7 @@ struct V2ReadResult {
   ClientError error = ClientError::kOk;
   V2Error refused;  // code 0: read
   int64_t revision = 0;
-  V2Json node;
+  std::string text;  // the whole answer
 };
 
 void ReadV2Node(Kernel& kernel, const Caller& caller, const std::string& path, bool recursive,

@@ -14,14 +14,13 @@ internal::V2Mark ParseV2Mark(const storage::TableValue& value) {
   return mark;
 }
 
-internal::V2Node NodeOfKey(const mvccpb::KeyValue& kv, const internal::V2Mark* ttl) {
-  internal::V2Node node;
-  node.set_path(kv.key());
-  node.set_value(kv.value());
-  node.set_created(kv.create_revision());
-  node.set_modified(kv.mod_revision());
-  if (ttl != nullptr && ttl->lease() == kv.lease()) node.set_expires_ms(ttl->expires_ms());
-  return node;
+void FillNodeOfKey(const mvccpb::KeyValue& kv, const internal::V2Mark* ttl, internal::V2Node* node) {
+  node->Clear();
+  node->set_path(kv.key());
+  node->set_value(kv.value());
+  node->set_created(kv.create_revision());
+  node->set_modified(kv.mod_revision());
+  if (ttl != nullptr && ttl->lease() == kv.lease()) node->set_expires_ms(ttl->expires_ms());
 }
 
 internal::V2Node NodeOfMark(std::string_view path, const storage::TableValue& value) {
@@ -34,39 +33,45 @@ internal::V2Node NodeOfMark(std::string_view path, const storage::TableValue& va
   return node;
 }
 
-V2Tree::V2Tree(std::string base, bool recursive)
-    : base_(std::move(base)), below_(storage::BelowV2Path(base_)), recursive_(recursive) {
-  root_.shown.set_dir(true);
-}
+V2Tree::V2Tree(std::string base, bool recursive, int64_t now_ms)
+    : base_(std::move(base)), below_(storage::BelowV2Path(base_)), recursive_(recursive), now_ms_(now_ms) {}
 
 V2Tree::Node* V2Tree::Make(std::string_view path, int64_t created, int64_t modified) {
-  if (std::count(path.begin(), path.end(), '/') > kMaxDepth) return nullptr;
-  Node* node = &root_;
+  if (path.size() > kMaxDepth && std::count(path.begin(), path.end(), '/') > kMaxDepth) return nullptr;
+  Node* node = &all_.front();
   for (size_t begin = below_.size(); begin <= path.size();) {
     const size_t end = std::min(path.find('/', begin), path.size());
     const std::string_view name = path.substr(begin, end - begin);
-    if (name.starts_with('_') || !node->shown.dir()) return nullptr;
-    std::unique_ptr<Node>& child = node->children.try_emplace(std::string(name)).first->second;
-    if (child == nullptr) {
-      child = std::make_unique<Node>();
-      child->shown.set_path(std::string(path.substr(0, end)));
-      child->shown.set_dir(true);
-      child->shown.set_created(created);
-      child->shown.set_modified(modified);
-      ++nodes_;
-    }
-    node = child.get();
+    if (name.starts_with('_') || !node->is_dir) return nullptr;
+    // Most names arrive in order.
+    Node*& child = node->children.try_emplace(node->children.end(), std::string(name))->second;
+    const bool is_new = child == nullptr;
+    node = is_new ? child = &all_.emplace_back() : child;
     if (end == path.size()) return node;
+    if (is_new) {
+      internal::V2Node directory;
+      directory.set_path(std::string(path.substr(0, end)));
+      directory.set_dir(true);
+      directory.set_created(created);
+      directory.set_modified(modified);
+      Show(directory, node);
+    }
     if (!recursive_) return nullptr;
     begin = end + 1;
   }
   return nullptr;
 }
 
+void V2Tree::Show(const internal::V2Node& shown, Node* node) {
+  node->begin = texts_.Open("").text().size();
+  node->end = BeginV2Node(shown, now_ms_, texts_).text().size();
+  node->is_dir = shown.dir();
+}
+
 void V2Tree::AddMark(std::string_view path, const storage::TableValue& value) {
   found_ = true;
   Node* node = Make(path, value.create_revision.value(), value.mod_revision.value());
-  if (node != nullptr) node->shown = NodeOfMark(path, value);
+  if (node != nullptr) Show(NodeOfMark(path, value), node);
 }
 
 void V2Tree::AddTtl(std::string_view path, const storage::TableValue& value) {
@@ -80,23 +85,23 @@ void V2Tree::AddKey(const mvccpb::KeyValue& kv) {
   Node* node = Make(kv.key(), kv.create_revision(), kv.mod_revision());
   if (node == nullptr) return;
   const auto ttl = ttls_.find(kv.key());
-  node->shown = NodeOfKey(kv, ttl == ttls_.end() ? nullptr : &ttl->second);
+  FillNodeOfKey(kv, ttl == ttls_.end() ? nullptr : &ttl->second, &shown_);
+  Show(shown_, node);
   node->children.clear();
 }
 
-V2Json V2Tree::JsonOf(const Node& node, int64_t now_ms) {
-  V2Json json = V2NodeJson(node.shown, now_ms);
-  if (node.children.empty()) return json;
-  V2Json& nodes = json["nodes"] = V2Json::array();
-  for (const auto& [name, child] : node.children) nodes.push_back(JsonOf(*child, now_ms));
-  return json;
+void V2Tree::EndNode(const Node& node, JsonWriter& json) const {
+  if (!node.children.empty()) {
+    json.Name("nodes").BeginList();
+    for (const auto& [name, child] : node.children) EndNode(*child, json.Raw(child->TextIn(texts_)));
+    json.EndList();
+  }
+  json.EndObject();
 }
 
-V2Json V2Tree::ToJson(const internal::V2Node& base_node, int64_t now_ms) const {
-  V2Json json = V2NodeJson(base_node, now_ms);
-  V2Json nodes = JsonOf(root_, now_ms);
-  if (nodes.contains("nodes")) json["nodes"] = std::move(nodes["nodes"]);
-  return json;
+void V2Tree::Write(const internal::V2Node& base_node, JsonWriter& json) const {
+  json.Reserve(texts_.text().size() + all_.size());
+  EndNode(all_.front(), BeginV2Node(base_node, now_ms_, json));
 }
 
 }  // namespace cairn::server

@@ -6,11 +6,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 
+#include "absl/container/btree_map.h"
 #include "proto/etcd/kv.pb.h"
 #include "proto/internal/v2keys.pb.h"
 #include "server/api/v2keys/v2_answer.h"
@@ -21,7 +22,7 @@ namespace cairn::server {
 // What a record of V2Mark says.
 internal::V2Mark ParseV2Mark(const storage::TableValue& value);
 // `ttl`: nullptr, or the record beside the key, which counts while the key has its lease.
-internal::V2Node NodeOfKey(const mvccpb::KeyValue& kv, const internal::V2Mark* ttl);
+void FillNodeOfKey(const mvccpb::KeyValue& kv, const internal::V2Mark* ttl, internal::V2Node* node);
 internal::V2Node NodeOfMark(std::string_view path, const storage::TableValue& value);
 
 class V2Tree {
@@ -30,7 +31,7 @@ class V2Tree {
   static constexpr int kMaxDepth = 1000;
 
   // `base` is a directory; with `recursive` all of it is shown, else what stands right in it.
-  V2Tree(std::string base, bool recursive);
+  V2Tree(std::string base, bool recursive, int64_t now_ms);
 
   // In any order among themselves, but before the keys.
   void AddMark(std::string_view path, const storage::TableValue& value);
@@ -41,27 +42,33 @@ class V2Tree {
   // Whether there was anything, also if hidden.
   bool found() const { return found_; }
   // That are known of: those with a time to live count before their keys are there.
-  size_t nodes() const { return std::max(nodes_, ttls_.size()); }
+  size_t nodes() const { return std::max(all_.size() - 1, ttls_.size()); }
   // The node of the base with its `nodes`; `base_node` tells its own facts.
-  V2Json ToJson(const internal::V2Node& base_node, int64_t now_ms) const;
+  void Write(const internal::V2Node& base_node, JsonWriter& json) const;
 
  private:
   struct Node {
-    internal::V2Node shown;
-    std::map<std::string, std::unique_ptr<Node>, std::less<>> children;
+    std::string_view TextIn(const JsonWriter& texts) const { return texts.text().substr(begin, end - begin); }
+
+    size_t begin = 0, end = 0;  // of the unfinished object in `texts_`
+    bool is_dir = true;
+    absl::btree_map<std::string, Node*> children = {};
   };
 
   // The node at `path`, with the directories before it; nullptr: it is not shown. `at` dates new directories.
   Node* Make(std::string_view path, int64_t created, int64_t modified);
-  static V2Json JsonOf(const Node& node, int64_t now_ms);
+  void Show(const internal::V2Node& shown, Node* node);
+  void EndNode(const Node& node, JsonWriter& json) const;
 
   const std::string base_;
   const std::string below_;
   const bool recursive_;
-  Node root_;
+  const int64_t now_ms_;
+  JsonWriter texts_;
+  internal::V2Node shown_;                      // kept for its memory
+  std::deque<Node> all_ = std::deque<Node>(1);  // The first is the base.
   std::map<std::string, internal::V2Mark, std::less<>> ttls_;
   bool found_ = false;
-  size_t nodes_ = 0;
 };
 
 }  // namespace cairn::server

@@ -41,16 +41,15 @@ int64_t FormerExpiry(Kernel& kernel, const Caller& caller, const V2Event& event,
   return mark.lease() == former.lease() ? mark.expires_ms() : 0;
 }
 
-V2Json EventJson(Kernel& kernel, const Caller& caller, const V2Event& event) {
-  V2Json previous;
+std::string TextOfV2Event(Kernel& kernel, const Caller& caller, const V2Event& event) {
+  std::optional<internal::V2Node> previous;
   mvccpb::KeyValue former;
   if (event.previous.main.value() != 0) {
     const storage::Space space = event.previous_dir ? storage::Space::kSystem : storage::Space::kEtcd;
     const std::shared_ptr<const std::string> bytes = kernel.KeyValueAt(caller, space, event.previous);
     if (bytes != nullptr && former.ParseFromString(*bytes)) {
-      internal::V2Node node = NodeOf(event, event.previous_dir, former);
-      node.set_expires_ms(FormerExpiry(kernel, caller, event, former));
-      previous = V2NodeJson(node, WallMs());
+      previous = NodeOf(event, event.previous_dir, former);
+      previous->set_expires_ms(FormerExpiry(kernel, caller, event, former));
     }
   }
   internal::V2Node node;
@@ -65,9 +64,7 @@ V2Json EventJson(Kernel& kernel, const Caller& caller, const V2Event& event) {
     node = NodeOf(event, event.dir, parsed.kv());
     node.set_expires_ms(event.expires_ms);
   }
-  V2Json json = {{"action", event.action}, {"node", V2NodeJson(node, WallMs())}};
-  if (!previous.is_null()) json["prevNode"] = std::move(previous);
-  return json;
+  return V2ChangeText(event.action, &node, previous.has_value() ? &*previous : nullptr);
 }
 
 // Owned by its connection until it is answered, or the stream ends.
@@ -102,10 +99,10 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
   void OnEvent(const V2Event& event, std::string* text) override {
     if (behind_ || event.revision < next_) return;
     if (!MayRead()) return stream_ ? End() : Answer(V2ErrorAnswer(kernel_, ClientError::kPermissionDenied));
-    if (!stream_) return Answer(V2Answer(kernel_, 200, EventJson(kernel_, caller_, event), began_));
+    if (!stream_) return Answer(V2Answer(kernel_, 200, TextOfV2Event(kernel_, caller_, event), began_));
     sent_there_ = event.revision == next_ ? sent_there_ + 1 : 1;
     next_ = event.revision;
-    if (text->empty()) *text = V2Text(EventJson(kernel_, caller_, event));
+    if (text->empty()) *text = TextOfV2Event(kernel_, caller_, event);
     const auto self = shared_from_this();  // the connection may go while it is sent
     behind_ = !stream_->Send(*text);
     if (one_) End();

@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "common/absl_view.h"
-#include "common/escapes.h"
+#include "common/json_writer.h"
 #include "common/shown_text.h"
 #include "common/utf8.h"
 

@@ -1,7 +1,6 @@
 #include "server/services/registry/catalog.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -37,6 +36,14 @@ std::string FoldedKeyOf(std::string_view name_space, std::string_view service) {
   return KeyOf(name_space, absl::AsciiStrToLower(ToAbsl(service)));
 }
 
+bool IsTroubled(const CatalogInstance& instance) {
+  const auto passes = [](const auto& one) { return one.state() == v1::INSTANCE_STATE_PASSING; };
+  const v1::Instance& whole = instance.whole();
+  return !passes(instance.shown) || !passes(whole) || whole.held() ||
+         !std::ranges::all_of(whole.check_status(), passes) ||
+         (whole.namespace_() == kConsulNodes && TroubleOfNode(whole).has_value());
+}
+
 void ShowWithHost(const HostTrouble* host, Revision mod_revision, CatalogInstance* instance) {
   if (instance->registered == nullptr) {
     instance->registered = std::make_shared<const cairn::v1::Instance>(instance->shown);
@@ -46,6 +53,7 @@ void ShowWithHost(const HostTrouble* host, Revision mod_revision, CatalogInstanc
   instance->shown.set_mod_revision(mod_revision.value());
   instance->host_is_out = host != nullptr && host->state == cairn::v1::INSTANCE_STATE_CRITICAL;
   ShowToCallers(host, &instance->shown);
+  instance->is_troubled = IsTroubled(*instance);
   instance->encoded = instance->shown.SerializeAsString();
 }
 
@@ -87,6 +95,8 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
   }
   if (HasSecrets(instance->shown) || !meaning::ImpliedFields(instance->shown).empty())
     ShowWithHost(nullptr, mod_revision, instance.get());
+  instance->is_troubled = IsTroubled(*instance);
+  for (const std::string& tag : instance->shown.tags()) instance->tag_bits |= TagBitsOf(tag);
   instance->lease = record.lease();
   instance->reported = record.reported();
   instance->has_host_mark = record.host_is_out();
@@ -138,8 +148,9 @@ InstanceChanged Catalog::Put(CatalogService& service, std::string_view id, Catal
   Count(*instance, service, 1);
   CatalogInstancePtr& place = service.instances[std::string(id)];
   if (place != nullptr) Count(*place, service, -1);
-  NoteNode(service, id, place.get(), instance.get());
-  return {std::string(id), std::exchange(place, instance), std::move(instance)};
+  InstanceChanged change{std::string(id), std::exchange(place, instance), std::move(instance)};
+  Index(service, change);
+  return change;
 }
 
 // Without `on_change`, the catalog is being loaded.
@@ -186,7 +197,7 @@ CatalogService* Catalog::Apply(std::string_view key, const std::string_view* rec
     *change = {found->first, std::move(found->second), nullptr};
     service->instances.erase(found);
     Count(*change->before, *service, -1);
-    NoteNode(*service, change->id, change->before.get(), nullptr);
+    Index(*service, *change);
     NoteRemoval(*service, revision, change->id);
   } else {
     CatalogInstancePtr instance = DecodeInstance(*record, revision);
@@ -233,9 +244,6 @@ void Catalog::VisitServices(std::string_view name_space, std::string_view servic
 
 void Catalog::VisitNode(std::string_view name_space, std::string_view node,
                         const std::function<bool(const cairn::v1::Instance&)>& visit) const {
-  // Consul's clients may write any name. With a zero byte it would be taken for a node and a service behind
-  // it.
-  if (node.find('\0') != std::string_view::npos) return;
   if (name_space.empty()) {
     bool goes_on = true;
     for (auto at = hosted_.begin(); goes_on && at != hosted_.end(); ++at) {
@@ -246,21 +254,24 @@ void Catalog::VisitNode(std::string_view name_space, std::string_view node,
     }
     return;
   }
-  const std::string prefix = KeyOf(name_space, node) + '\0';
-  for (auto at = nodes_.lower_bound(prefix); at != nodes_.end() && at->starts_with(prefix); ++at) {
-    const std::string_view rest = std::string_view(*at).substr(prefix.size());
-    const size_t end = rest.find('\0');
-    if (!visit(FindInstance(name_space, rest.substr(0, end), rest.substr(end + 1))->whole())) return;
+  const auto found = nodes_.find(KeyOf(name_space, node));
+  if (found == nodes_.end()) return;
+  for (const auto& [name, instance] : found->second) {
+    if (!visit(instance->whole())) return;
   }
 }
 
-const std::vector<std::string>& Catalog::TagsOf(const CatalogService& service) {
-  if (service.tags.has_value()) return *service.tags;
-  std::set<std::string_view> tags;
-  for (const auto& [id, instance] : service.instances) {
-    tags.insert(instance->shown.tags().begin(), instance->shown.tags().end());
+void Catalog::VisitByNode(
+    std::string_view name_space, const std::function<bool(std::string_view node)>& wants,
+    const std::function<bool(std::string_view node, const cairn::v1::Instance&)>& visit) const {
+  const std::string prefix = KeyOf(name_space, "");
+  for (auto at = nodes_.lower_bound(prefix); at != nodes_.end() && at->first.starts_with(prefix); ++at) {
+    const std::string_view node = std::string_view(at->first).substr(prefix.size());
+    if (!wants(node)) continue;
+    for (const auto& [name, instance] : at->second) {
+      if (!visit(node, instance->whole())) break;
+    }
   }
-  return service.tags.emplace(tags.begin(), tags.end());
 }
 
 Revision Catalog::ModRevisionOf(const CatalogService& service) {
@@ -346,19 +357,28 @@ void Catalog::Count(const CatalogInstance& instance, CatalogService& service, in
   degraded_ += static_cast<size_t>(service.held > 0) - static_cast<size_t>(was_degraded);
 }
 
-void Catalog::NoteNode(const CatalogService& service, std::string_view id, const CatalogInstance* before,
-                       const CatalogInstance* after) {
-  const std::string_view from = before == nullptr ? std::string_view() : NodeNameOf(before->shown);
-  const std::string_view to = after == nullptr ? std::string_view() : NodeNameOf(after->shown);
-  if (from == to) return;
-  const std::string instance = '\0' + KeyOf(service.name.service, id);
-  if (before != nullptr) nodes_.erase(KeyOf(service.name.name_space, from) + instance);
-  if (after != nullptr) nodes_.insert(KeyOf(service.name.name_space, to) + instance);
+void Catalog::Index(CatalogService& service, const InstanceChanged& change) {
+  const auto& [id, before, after] = change;
+  const std::string name = KeyOf(service.name.service, id);
+  if (before != nullptr && (after == nullptr || NodeNameOf(before->shown) != NodeNameOf(after->shown))) {
+    const auto node = nodes_.find(KeyOf(service.name.name_space, NodeNameOf(before->shown)));
+    node->second.erase(name);
+    if (node->second.empty()) nodes_.erase(node);
+  }
+  if (before != nullptr && before->is_troubled) service.troubled.erase(id);
+  if (after != nullptr) {
+    nodes_[KeyOf(service.name.name_space, NodeNameOf(after->shown))][name] = after.get();
+    if (after->is_troubled) service.troubled[id] = after;
+    for (const std::string& tag : after->shown.tags()) ++service.tags[tag];
+  }
+  if (before == nullptr) return;
+  for (const std::string& tag : before->shown.tags()) {
+    if (const auto counted = service.tags.find(tag); --counted->second == 0) service.tags.erase(counted);
+  }
 }
 
 void Catalog::NoteChange(CatalogService& service, Revision revision) {
   service.encoded.clear();
-  service.tags.reset();
   service.mod_revision.reset();
   by_change_.erase({service.changed, &service});
   by_change_.emplace(revision, &service);

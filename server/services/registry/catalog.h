@@ -56,6 +56,9 @@ struct CatalogInstance {
   std::vector<CatalogTtlCheck> ttl_checks;
   int64_t registered_ms = 0;  // as in cairn.internal.InstanceRecord
   int64_t first_registered_ms = 0;
+  // False only if the instance, its checks and its host pass, and it is neither held nor in maintenance.
+  bool is_troubled = false;
+  uint64_t tag_bits = 0;  // TagBitsOf() each of its tags
 
   const cairn::v1::Instance& whole() const { return registered != nullptr ? *registered : shown; }
   const cairn::v1::Instance& own() const { return unedited != nullptr ? *unedited : whole(); }
@@ -94,6 +97,8 @@ struct CatalogService {
 
   ServiceName name;
   absl::btree_map<std::string, CatalogInstancePtr> instances;  // by id
+  absl::btree_map<std::string, CatalogInstancePtr> troubled;   // those of them with `is_troubled`
+  absl::btree_map<std::string, int> tags;                      // how often its instances have each
   size_t healthy = 0;
   size_t held = 0;                     // above 0: the service is degraded
   storage::Revision changed;           // the last change of any of its instances, removals included
@@ -102,7 +107,6 @@ struct CatalogService {
   storage::Revision spelling_dropped;  // the last change of a forgotten service of this name in another case
   // Made when asked for; until the next change.
   absl::flat_hash_map<std::string, Encoded> encoded;  // by key of the selector
-  mutable std::optional<std::vector<std::string>> tags;
   mutable std::optional<storage::Revision> mod_revision;
 };
 
@@ -153,8 +157,10 @@ class Catalog {
   void VisitNode(std::string_view name_space, std::string_view node,
                  const std::function<bool(const cairn::v1::Instance&)>& visit) const;
 
-  // Of all its instances, sorted.
-  static const std::vector<std::string>& TagsOf(const CatalogService& service);
+  // See InstanceSource::VisitByNode.
+  void VisitByNode(std::string_view name_space, const std::function<bool(std::string_view node)>& wants,
+                   const std::function<bool(std::string_view node, const cairn::v1::Instance&)>& visit) const;
+
   // The greatest of its instances. Unlike `changed`, which knows of removals that this member has seen, it is
   // the same at every member.
   static storage::Revision ModRevisionOf(const CatalogService& service);
@@ -183,9 +189,8 @@ class Catalog {
   // Adds or replaces an instance, and shows the state of its host.
   InstanceChanged Put(CatalogService& service, std::string_view id, CatalogInstancePtr instance);
   void Count(const CatalogInstance& instance, CatalogService& service, int by);
-  // That the instance has come, gone (nullptr) or is on another node.
-  void NoteNode(const CatalogService& service, std::string_view id, const CatalogInstance* before,
-                const CatalogInstance* after);
+  // Updates the indexes of nodes, tags and troubled instances.
+  void Index(CatalogService& service, const InstanceChanged& change);
   void NoteChange(CatalogService& service, storage::Revision revision);
   void NoteRemoval(CatalogService& service, storage::Revision revision, const std::string& id);
   // The oldest that the service remembers.
@@ -197,7 +202,8 @@ class Catalog {
   absl::btree_map<ServiceName, std::unique_ptr<CatalogService>> services_;
   absl::flat_hash_map<std::string, CatalogService*> by_key_;     // namespace NUL service
   absl::flat_hash_map<std::string, ServiceList> by_folded_key_;  // the same, with the service in lower case
-  absl::btree_set<std::string> nodes_;  // of each instance: namespace NUL node NUL service NUL id
+  // By namespace NUL node, and then by service NUL id.
+  absl::btree_map<std::string, absl::btree_map<std::string, const CatalogInstance*>> nodes_;
   absl::flat_hash_map<std::string, HostTrouble> troubled_nodes_;
   absl::btree_map<std::string, size_t> hosted_;  // by namespace: the instances that have a HostOf()
   absl::btree_map<std::string, storage::Revision> namespaces_changed_;

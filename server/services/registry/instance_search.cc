@@ -46,8 +46,13 @@ Trouble TroubleOf(const v1::Instance& instance) {
 class InstanceConditions {
  public:
   explicit InstanceConditions(const v1::ListInstancesRequest& request)
-      : request_(request), selector_(request.selector()), address_(request.address()) {}
+      : request_(request),
+        selector_(request.selector()),
+        address_(request.address()),
+        is_empty_(request.id().empty() && request.address().empty() && request.search().empty() &&
+                  request.selector().ByteSizeLong() == 0) {}
 
+  bool empty() const { return is_empty_; }
   bool AreMetBy(const v1::Instance& instance) {
     if (!request_.id().empty() && instance.id() != request_.id()) return false;
     if (!address_.Matches(instance.address()) || !selector_.Matches(instance)) return false;
@@ -69,6 +74,7 @@ class InstanceConditions {
   const v1::ListInstancesRequest& request_;
   const InstanceSelector selector_;
   const AddressMatcher address_;
+  const bool is_empty_;
   std::string target_;  // reused, to save an allocation for each instance
 };
 
@@ -85,10 +91,14 @@ std::vector<const CatalogService*> SearchedServices(const Catalog& catalog, cons
   return services;
 }
 
+uint32_t PageSizeOf(const v1::ListInstancesRequest& request) {
+  return request.limit() == 0 ? kFoundByDefault : request.limit();
+}
+
 // The instances are ordered already.
 void AddFoundPage(const std::vector<const v1::Instance*>& found, const v1::ListInstancesRequest& request,
                   v1::ListInstancesResponse* response) {
-  const uint32_t limit = request.limit() == 0 ? kFoundByDefault : request.limit();
+  const uint32_t limit = PageSizeOf(request);
   size_t bytes = 0;
   for (size_t place = request.offset(); place < found.size(); ++place) {
     if (std::cmp_equal(response->instances_size(), limit) || bytes >= kMostFoundBytes)
@@ -139,17 +149,37 @@ v1::ListInstancesResponse SearchInstances(const Catalog& catalog, const Visible&
   v1::ListInstancesResponse response;
   InstanceConditions conditions(request);
   std::array<std::vector<const v1::Instance*>, static_cast<size_t>(Trouble::kNone) + 1> by_trouble;
+  const std::vector<const v1::Instance*>& passing = by_trouble.back();
+  // of each kind of healthy instances
+  const size_t needed = request.only_unhealthy() ? 0 : size_t{request.offset()} + PageSizeOf(request) + 1;
+  size_t total = 0, unhealthy = 0;
   for (const CatalogService* service : SearchedServices(catalog, visible, request)) {
-    for (const auto& [id, instance] : service->instances) {
-      if (!conditions.AreMetBy(instance->shown)) continue;
-      const Trouble trouble = TroubleOf(instance->shown);
-      const bool is_healthy = trouble >= Trouble::kWarning;
-      response.set_total(response.total() + 1);
-      if (is_healthy) response.set_healthy(response.healthy() + 1);
-      if (!is_healthy || !request.only_unhealthy())
-        by_trouble[static_cast<size_t>(trouble)].push_back(&instance->shown);
+    const auto add = [&](const v1::Instance& instance, Trouble trouble) {
+      if (trouble < Trouble::kWarning) ++unhealthy;
+      std::vector<const v1::Instance*>& listed = by_trouble[static_cast<size_t>(trouble)];
+      if (trouble < Trouble::kWarning || listed.size() < needed) listed.push_back(&instance);
+    };
+    if (!conditions.empty()) {
+      for (const auto& [id, instance] : service->instances) {
+        if (!conditions.AreMetBy(instance->shown)) continue;
+        ++total;
+        add(instance->shown, TroubleOf(instance->shown));
+      }
+      continue;
+    }
+    // Once the page has enough instances that pass, the others need only be counted.
+    total += service->instances.size();
+    for (const auto& [id, instance] : service->troubled) {
+      if (const Trouble trouble = TroubleOf(instance->shown); trouble != Trouble::kNone)
+        add(instance->shown, trouble);
+    }
+    for (auto at = service->instances.begin(); passing.size() < needed && at != service->instances.end();
+         ++at) {
+      if (TroubleOf(at->second->shown) == Trouble::kNone) add(at->second->shown, Trouble::kNone);
     }
   }
+  response.set_total(static_cast<uint32_t>(total));
+  response.set_healthy(static_cast<uint32_t>(total - unhealthy));
   std::vector<const v1::Instance*> found;
   for (const auto& some : by_trouble) found.insert(found.end(), some.begin(), some.end());
   AddFoundPage(found, request, &response);

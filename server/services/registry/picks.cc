@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "common/balance/maglev.h"
@@ -75,10 +76,36 @@ size_t BytesOf(Policy policy, size_t instances, uint32_t ring_points, bool zone_
   return zone_first ? 3 * bytes : bytes;  // for the zone, for all others, for all
 }
 
+// Most changes, such as a note or new metadata, leave the picker as it is. Returns false after any other
+// change.
+bool ReplaceEqualCandidates(const CatalogService& service, const InstanceSelector& selector,
+                            std::vector<CatalogInstancePtr>& kept) {
+  const auto candidate_of = [](const CatalogInstance& one) {
+    return meaning::CandidateOf(one.shown, IsHealthy(one.shown.state()));
+  };
+  auto next = kept.begin();
+  for (const auto& [id, instance] : service.instances) {
+    if (next == kept.end() || *next != instance) {
+      if (!selector.Matches(instance->shown)) continue;
+      if (next == kept.end()) return false;
+      const balance::Candidate before = candidate_of(**next), after = candidate_of(*instance);
+      const auto fields_of = [](const balance::Candidate& one) {
+        return std::tie(one.id, one.zone, one.weight, one.priority, one.eligible);
+      };
+      if (fields_of(before) != fields_of(after)) return false;
+      *next = instance;
+    }
+    ++next;
+  }
+  return next == kept.end();
+}
+
 }  // namespace
 
 void InstancePicks::Update(const CatalogService& service, const PickRequest& request, Kept* kept) {
   const InstanceSelector selector = SelectorOf(request);
+  kept->changed_at = service.changed;
+  if (kept->picker != nullptr && ReplaceEqualCandidates(service, selector, kept->instances)) return;
   kept->instances.clear();
   std::vector<balance::Candidate> candidates;
   for (const auto& [id, instance] : service.instances) {
@@ -100,7 +127,6 @@ void InstancePicks::Update(const CatalogService& service, const PickRequest& req
     kept->picker = balance::MakePicker(options);
   }
   kept->picker->Update(candidates);
-  kept->changed_at = service.changed;
   kept_bytes_ -= kept->bytes;
   kept->bytes = BytesOf(options.policy, candidates.size(), options.ring_points, options.zone_first) +
                 kept->question.size();

@@ -153,26 +153,38 @@ void RegistryService::ListInstances(const Caller& caller, v1::ListInstancesReque
 
 void RegistryService::Visit(const RegistryScope& scope,
                             const std::function<bool(const cairn::v1::Instance& instance)>& visit) const {
+  const auto visit_service = [&](const CatalogService& service) {
+    return std::ranges::all_of(scope.only_troubled ? service.troubled : service.instances,
+                               [&](const auto& entry) {
+                                 const CatalogInstance& instance = *entry.second;
+                                 return (instance.tag_bits & scope.tag_bits) != scope.tag_bits ||
+                                        visit(scope.as_shown ? instance.shown : instance.whole());
+                               });
+  };
   if (scope.ignores_case && !scope.service.empty()) {
     for (const CatalogService* service : catalog_.Spellings(scope.name_space, scope.service)) {
-      for (const auto& [id, instance] : service->instances) {
-        if (!visit(scope.as_shown ? instance->shown : instance->whole())) return;
-      }
+      if (!visit_service(*service)) return;
     }
-    return;
+  } else if (!scope.name_space.empty() && !scope.service.empty()) {
+    if (const CatalogService* service = catalog_.Find(scope.name_space, scope.service))
+      visit_service(*service);
+  } else {
+    catalog_.VisitServices(scope.name_space, "", [&](const CatalogService& service) {
+      return (scope.name_space.empty() || service.name.name_space == scope.name_space) &&
+             visit_service(service);
+    });
   }
-  catalog_.VisitServices(
-      scope.name_space, scope.name_space.empty() ? std::string() : scope.service,
-      [&](const CatalogService& service) {
-        if (!scope.name_space.empty() && service.name.name_space != scope.name_space) return false;
-        if (!scope.name_space.empty() && !scope.service.empty() && service.name.service != scope.service) {
-          return false;
-        }
-        for (const auto& [id, instance] : service.instances) {
-          if (!visit(scope.as_shown ? instance->shown : instance->whole())) return false;
-        }
-        return true;
-      });
+}
+
+void RegistryService::VisitTags(const std::string& name_space, const TagsVisitor& visit) const {
+  std::vector<std::string_view> tags;
+  catalog_.VisitServices(name_space, "", [&](const CatalogService& service) {
+    if (service.name.name_space != name_space) return false;
+    tags.clear();
+    for (const auto& [tag, count] : service.tags) tags.emplace_back(tag);
+    visit(service.name.service, tags);
+    return true;
+  });
 }
 
 CatalogInstancePtr RegistryService::FindInstance(std::string_view name_space, std::string_view service,

@@ -43,7 +43,13 @@ struct RegistryScope {
   bool ignores_case = false;  // `service` also means the services that differ in the case of ASCII letters.
   // Visit() gives the instances as callers see them, and not CatalogInstance::whole().
   bool as_shown = false;
+  // These two let Visit() skip instances. It need not, so the caller still tests each one.
+  bool only_troubled = false;  // as in CatalogInstance
+  uint64_t tag_bits = 0;       // TagBitsOf() each tag that an instance must have
 };
+
+// A few bits of a hash, which ignores the case of ASCII letters.
+uint64_t TagBitsOf(std::string_view tag);
 
 // The namespace of node records. A record's service is the node's name, and its id is that name plus "/".
 inline constexpr char kConsulNodes[] = "consul-nodes";
@@ -83,6 +89,19 @@ class InstanceSource {
   // catalog, an empty namespace stands for all instances that depend on the node's state.
   virtual void VisitNode(const std::string& name_space, const std::string& node,
                          const std::function<bool(const cairn::v1::Instance& instance)>& visit) const = 0;
+
+  // The catalog answers these two from indexes. Other sources visit every instance.
+
+  // Visits a namespace's instances on the nodes that the caller `wants`, by node, service and id. If `visit`
+  // returns false, it goes on with the next node.
+  using NodeFilter = std::function<bool(std::string_view node)>;
+  using NodeVisitor = std::function<bool(std::string_view node, const v1::Instance& instance)>;
+  virtual void VisitByNode(const std::string& name_space, const NodeFilter& wants,
+                           const NodeVisitor& visit) const;
+  // Visits a namespace's services in order, each with the sorted tags of all its instances.
+  using TagsVisitor =
+      std::function<void(const std::string& service, const std::vector<std::string_view>& tags)>;
+  virtual void VisitTags(const std::string& name_space, const TagsVisitor& visit) const;
 };
 
 class Registry : public InstanceSource {

@@ -147,6 +147,11 @@ class RegistryService final : public Registry, private TableFeed::Owner {
                  const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override {
     catalog_.VisitNode(name_space, node, visit);
   }
+  void VisitByNode(const std::string& name_space, const NodeFilter& wants,
+                   const NodeVisitor& visit) const override {
+    catalog_.VisitByNode(name_space, wants, visit);
+  }
+  void VisitTags(const std::string& name_space, const TagsVisitor& visit) const override;
   CatalogInstancePtr FindInstance(std::string_view name_space, std::string_view service,
                                   std::string_view id) const override;
   std::vector<std::string> Spellings(std::string_view name_space, std::string_view service) const override;

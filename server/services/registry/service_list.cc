@@ -53,10 +53,9 @@ bool AddServiceSummary(const CatalogService& service, const v1::ListServicesRequ
   summary->set_service(service.name.service);
   summary->set_instances(static_cast<uint32_t>(service.instances.size()));
   summary->set_healthy(static_cast<uint32_t>(service.healthy));
-  const std::vector<std::string>& tags = Catalog::TagsOf(service);
-  for (const std::string& tag : tags) {
+  for (const auto& [tag, count] : service.tags) {
     if (request.has_tag_limit() && std::cmp_equal(summary->tags_size(), request.tag_limit())) {
-      summary->set_more_tags(static_cast<uint32_t>(tags.size()) - request.tag_limit());
+      summary->set_more_tags(static_cast<uint32_t>(service.tags.size()) - request.tag_limit());
       break;
     }
     summary->add_tags(tag);

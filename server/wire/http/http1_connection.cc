@@ -193,15 +193,15 @@ void Http1Connection::WriteAnswer(HttpResponse answer) {
   if (is_head() && is_waiting()) keep_alive_ = false;  // as after the stream itself
   struct Whole {
     std::string head;
-    std::string body;
+    HttpResponse answer;
   };
   auto whole = std::make_unique<Whole>();
   const bool may_have_body = answer.status != 204 && answer.status != 304;
   whole->head =
-      HeadOf(answer, may_have_body ? absl::StrCat("Content-Length: ", answer.body.size(), "\r\n") : "");
-  if (may_have_body && !is_head()) whole->body = std::move(answer.body);
+      HeadOf(answer, may_have_body ? absl::StrCat("Content-Length: ", answer.content().size(), "\r\n") : "");
+  if (may_have_body && !is_head()) whole->answer = std::move(answer);
   const std::array<boost::asio::const_buffer, 2> buffers = {boost::asio::buffer(whole->head),
-                                                            boost::asio::buffer(whole->body)};
+                                                            boost::asio::buffer(whole->answer.content())};
   // Asio's default would write at most 64 KiB in one call.
   const auto all_at_once = [](const ErrorCode& error, size_t) {
     return error ? 0 : std::numeric_limits<size_t>::max();

@@ -97,12 +97,13 @@ void Http2Request::OnBodyEnd() {
 void Http2Request::WriteAnswer(HttpResponse answer) {
   if (call_ == nullptr) return AbortSoon();
   const bool may_have_body = answer.status != 204 && answer.status != 304;
-  const bool has_body = may_have_body && !is_head() && !answer.body.empty();
-  const std::string length = std::to_string(answer.body.size());
+  const bool has_body = may_have_body && !is_head() && !answer.content().empty();
+  const std::string length = std::to_string(answer.content().size());
   Fields fields = FieldsOf(answer);
   if (may_have_body) fields.emplace_back("content-length", length);
   call_->SendHead(answer.status, fields, has_body);
   if (!has_body) return;
+  if (answer.shared_body != nullptr) answer.body = *answer.shared_body;
   call_->Send(std::move(answer.body));
   call_->End();
 }

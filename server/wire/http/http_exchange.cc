@@ -277,11 +277,11 @@ void HttpExchange::Answer(HttpResponse answer) {
 void HttpExchange::Write(HttpResponse answer) {
   ++request_;
   answered_ = true;
-  if (caller_.has_value() && !head_) caller_->CountAnswer(answer.body.size());
+  if (caller_.has_value() && !head_) caller_->CountAnswer(answer.content().size());
   caller_.reset();
   // Assigning would keep the memory of a refused body.
   const HttpRequest dropped = std::exchange(pending_, HttpRequest());
-  if (!Reserve(answer.body.size())) {
+  if (!Reserve(answer.content().size())) {
     answer =
         JsonError(absl::UnavailableError(TooManyBytes(core_->options)), "try again shortly, or ask for less");
   }

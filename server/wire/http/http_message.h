@@ -4,6 +4,7 @@
 #ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_MESSAGE_H_
 #define CAIRN_SERVER_WIRE_HTTP_HTTP_MESSAGE_H_
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,7 +34,9 @@ struct HttpResponse {
   std::string content_type = "text/plain; charset=utf-8";
   std::string body;
   std::vector<std::pair<std::string, std::string>> headers;  // further ones
+  std::shared_ptr<const std::string> shared_body = nullptr;  // If it is set, it is sent instead of `body`.
 
+  const std::string& content() const { return shared_body != nullptr ? *shared_body : body; }
   static HttpResponse Text(int status, std::string body) {
     HttpResponse response;
     response.status = status;

@@ -6,7 +6,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/util/json_util.h"
 #include "server/wire/rpc/request_shape.h"
@@ -150,15 +149,6 @@ absl::Status CheckJsonShape(std::string_view json) {
 }
 
 }  // namespace
-
-std::string ToJson(const Message& message) {
-  google::protobuf::util::JsonPrintOptions options;
-  options.always_print_primitive_fields = true;
-  std::string json;
-  const auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
-  CAIRN_CHECK(status.ok()) << "our own messages have a JSON form: " << status.ToString();
-  return json;
-}
 
 absl::Status FromJson(const std::string& json, Message* message) {
   if (absl::Status shape = CheckJsonShape(json); !shape.ok()) return shape;

@@ -1,6 +1,6 @@
-// The messages of the registry and of the configuration as JSON: protobuf's mapping (lowerCamelCase or the
-// fields' own names are taken, lowerCamelCase is given; 64-bit numbers are texts; states are
-// INSTANCE_STATE_…), and requests as queries.
+// Reads requests of the registry and of the configuration from JSON, in protobuf's mapping (lowerCamelCase or
+// the fields' own names are taken; 64-bit numbers are texts; states are INSTANCE_STATE_…), and from queries.
+// message_writer.h writes the answers.
 //
 // Thread safety: free functions.
 #ifndef CAIRN_SERVER_WIRE_HTTP_MESSAGE_JSON_H_
@@ -13,10 +13,6 @@
 #include "server/wire/http/http_message.h"
 
 namespace cairn::server {
-
-// One line. Every field stands there, also those of value zero, but messages and `optional` fields that are
-// not set.
-std::string ToJson(const google::protobuf::Message& message);
 
 // INVALID_ARGUMENT: what is wrong with it. Unknown fields are refused.
 absl::Status FromJson(const std::string& json, google::protobuf::Message* message);

@@ -30,30 +30,18 @@ struct JsonWorkers {
   rpc::RequestWorker& answers;
 };
 
-inline HttpResponse JsonResponseOf(const google::protobuf::Message& message) {
-  return {.content_type = "application/json", .body = ToJson(message) + "\n", .headers = {}};
-}
+// Answers with the serialized message or the error. `worker` writes a large message, and may refuse it unless
+// the call `has_changed` something.
+absl::AnyInvocable<void(absl::StatusOr<std::string>)> AnswerEncodedInJson(
+    const google::protobuf::Descriptor& type, HttpReply reply, rpc::RequestWorker& worker,
+    bool has_changed = false);
 
-// Answers with the message or the error. `worker` writes a large message, and may refuse it unless the call
-// `has_changed` something.
 template <typename Response>
 absl::AnyInvocable<void(absl::StatusOr<Response>)> AnswerInJson(HttpReply reply, rpc::RequestWorker& worker,
                                                                 bool has_changed = false) {
-  return [reply = std::move(reply), &worker, has_changed](absl::StatusOr<Response> done) mutable {
-    if (!done.ok()) return reply(JsonError(done.status()));
-    const size_t bytes = done->ByteSizeLong();
-    if (bytes <= kMaxJsonBytesOnLoop) return reply(JsonResponseOf(*done));
-    const auto response = std::make_shared<HttpResponse>();
-    const Caller caller = reply.WaitingCaller();
-    worker.Run(
-        caller, has_changed ? 0 : bytes,
-        [response, message = *std::move(done)] {
-          *response = JsonResponseOf(message);
-          return absl::OkStatus();
-        },
-        [response, reply = std::move(reply)](const absl::Status& status) mutable {
-          reply(status.ok() ? std::move(*response) : JsonError(status));
-        });
+  return [answer = AnswerEncodedInJson(*Response::descriptor(), std::move(reply), worker, has_changed)](
+             const absl::StatusOr<Response>& done) mutable {
+    done.ok() ? answer(done->SerializeAsString()) : answer(done.status());
   };
 }
 

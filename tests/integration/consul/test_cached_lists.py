@@ -20,6 +20,11 @@ LISTS = {
     "catalog/service/web?": "ServiceID",
     "catalog/service/web?tag=blue&": "ServiceID",
     "catalog/nodes?": "Node",
+    "catalog/services?": "ServiceID",
+    "catalog/node/n1?": "ID",
+    "catalog/node-services/n1?": "ID",
+    "health/node/n1?": "CheckID",
+    "agent/services?": "ID",
 }
 
 
@@ -80,3 +85,20 @@ def test_lists_from_the_cache_equal_fresh_ones(server, others, steps):
             assert not [path for path, (kept, fresh) in texts.items() if kept != fresh]
             every, critical = (texts[f"health/state/{state}?"][0] for state in ("any", "critical"))
             assert critical == [one for one in every if one["Status"] == "critical"]
+            every, blue = (texts[f"catalog/service/web?{query}"][0] for query in ("", "tag=blue&"))
+            assert blue == [one for one in every if "blue" in one["ServiceTags"]]
+
+
+def test_a_large_list_of_keys_shows_each_change(server):
+    with AuthCluster(server) as cluster:
+        api = ConsulApi(cluster.endpoints[0])
+        for first in range(0, 1200, 60):
+            api.put("txn", [{"KV": {"Verb": "set", "Key": f"a/{first + number}"}} for number in range(60)])
+        changes = [("PUT", "a/5", "new"), ("DELETE", "a/6", None), ("PUT", "a/7?flags=3", None), ("PUT", "a/6", None)]
+        for method, path, body in changes:
+            before = api.get("kv/a/?recurse")
+            assert api.get("kv/a/?recurse") == before
+            api.must(method, f"kv/{path}", body)
+            key, after = path.split("?")[0], api.get("kv/a/?recurse")
+            assert [one for one in after if one["Key"] != key] == [one for one in before if one["Key"] != key]
+            assert [one for one in after if one["Key"] == key] == ([] if method == "DELETE" else api.get(f"kv/{key}"))

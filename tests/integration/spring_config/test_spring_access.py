@@ -5,6 +5,7 @@ import json
 import pytest
 from harness.auth import DENIED, add_user, ask_http, basic, fixed_token, grant, revoke, secured
 from harness.eureka import Eureka
+from harness.secret_keys import new_key, write_keys
 from harness.tls import TlsCluster, enable_auth
 from harness.waiting import wait_until
 from spring_tenant import Tenant
@@ -125,3 +126,15 @@ def test_a_profile_with_a_dash_needs_only_the_rights_on_its_own_sources(acme):
     for source in ("acme/eu-test/shop", "acme/eu-test/application"):
         grant(acme.cluster.root, "dora", "config read", source)
     assert acme.json("shop-eu-test.json", headers=login) == {"region": "west"}
+
+
+def test_a_shared_answer_shows_no_secret_to_a_caller_without_the_right(server, tmp_path):
+    with secured(server, flags=[f"--secret-key-file={write_keys(tmp_path / 'keys', new_key())}"]) as cluster:
+        tenant = Tenant(cluster, "acme")
+        edit = {"set": [{"key": "password", "value": "Value-Qx7", "secret": True}]}
+        cluster.root.Config.Publish(namespace=SOURCES[0], edit=edit, understands_secrets=True)
+        ann, bob = add_reader(tenant, "ann"), add_reader(tenant, "bob")
+        grant(cluster.root, "ann", "config reveal", SOURCES[0])
+        for path in ("shop/prod", "shop-prod.yml") * 2:
+            assert "Value-Qx7" in tenant.ask(path, headers=ann)[2]
+            assert tenant.refusal(path, headers=bob)[0] == 403

@@ -28,11 +28,5 @@ TEST(PercentDecodeTest, KeepsAndReportsAMalformedEscape) {
   EXPECT_EQ(PercentDecode("%%41"), "%A");
 }
 
-TEST(AppendJsonStringTest, EscapesQuotesBackslashesAndControlCharacters) {
-  std::string json = "[";
-  AppendJsonString("a\"\\\n\x1f/\xc3\xa4", &json);
-  EXPECT_EQ(json, "[\"a\\\"\\\\\\u000a\\u001f/\xc3\xa4\"");
-}
-
 }  // namespace
 }  // namespace cairn

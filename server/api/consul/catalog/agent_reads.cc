@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/instance/calls.h"
+#include "server/api/consul/catalog/entry_list.h"
 #include "server/api/consul/catalog/filter_samples.h"
 #include "server/api/consul/catalog/read_routes.h"
 #include "server/api/consul/catalog/shown_checks.h"
@@ -51,16 +52,21 @@ void ReadAgentService(const ConsulOptionsPtr& options, const HttpHandler& read, 
   read(request, std::move(reply));
 }
 
-ConsulJson AgentServices(const ConsulView& view) { return ServicesJson(view.caller().node, view); }
+HttpResponse AgentServices(const ConsulView& view) {
+  JsonWriter json;
+  return ConsulAnswerOfText(WriteServices(ServicesWithIds(view, view.caller().node), json).Take());
+}
 
 ConsulJson AgentChecks(const ConsulView& view) {
   const std::string node = view.caller().node;
   std::map<std::string, ConsulJson> checks;
-  ConsulInstances all = ServicesOfNode(view.registry, node);
-  view.registry.Visit({kConsulNodes, node}, [&all](const Instance& own) {
+  ConsulInstances all =
+      ServicesOfNode(view.registry, node, [&view](const Instance& one) { return view.MayWrite(one); });
+  view.registry.Visit({kConsulNodes, node}, [&](const Instance& own) {
     all.push_back(own);
-    return true;
+    return view.MayWrite(own);
   });
+  if (view.budget.is_exceeded) return nullptr;
   // The last holder of an id is shown.
   if (view.has_auth) {
     all = SortedFor(view.visible, SharedId::kCheck, std::move(all));
@@ -83,8 +89,8 @@ void AddAgentReads(HttpRouter& router, ConsulReader& reader, const ConsulOptions
       reader.ReadHandler({.of_caller = true, .sample = ConsulJson::object()}, AgentService);
   router.Add("GET", "/v1/agent/service/*", Rule::kServiceRead,
              std::bind_front(ReadAgentService, options, read_service));
-  reader.AddRead(router, "/v1/agent/services", Rule::kServiceList,
-                 {.of_caller = true, .sample = AgentServiceSample()}, AgentServices);
+  router.Add("GET", "/v1/agent/services", Rule::kServiceList,
+             reader.ReadHandler({.of_caller = true, .sample = AgentServiceSample()}, AgentServices));
   reader.AddRead(router, "/v1/agent/checks", Rule::kServiceList,
                  {.of_caller = true, .nodes = ConsulReader::NodesRead::kAll, .sample = CheckSample()},
                  AgentChecks);

@@ -20,21 +20,39 @@ ConsulJson NodeJsonIn(const ConsulView& view, const Instance& instance) {
   return NodeJson(view.registry, view.datacenter, instance);
 }
 
-ConsulJson CatalogServices(const ConsulView& view) {
-  std::map<std::string, std::set<std::string>> services;
-  VisitSelected({"default", ""}, view, [&](const Instance& instance) {
-    if (!view.filter.IsAll() && !view.filter.Takes(CatalogServiceJson(instance, NodeJsonIn(view, instance))))
-      return;
-    services[instance.service()].insert(instance.tags().begin(), instance.tags().end());
-  });
-  return ConsulObjectOf(services);
+RenderedParts::Text CatalogEntryOf(const ConsulView& view, const Instance& instance, EntryList& list) {
+  return list.PartOf(instance,
+                     [&] { return OneEntry(CatalogServiceJson(instance, NodeJsonIn(view, instance))); });
+}
+
+HttpResponse CatalogServices(const ConsulView& view) {
+  JsonWriter json;
+  const auto write = [&](const std::string& service, const auto& tags) {
+    // Writing a tag takes about as long as building a tree for one byte of JSON.
+    if (!view.visible.Service("default", service) || !view.MayWrite(1 + tags.size())) return;
+    json.Name(service).BeginList();
+    for (const std::string_view tag : tags) json.String(tag);
+    json.EndList();
+  };
+  json.BeginObject();
+  if (view.filter.IsAll() && !HasQuery(view.request, "node-meta")) {
+    view.registry.VisitTags("default", write);
+  } else {
+    EntryList entries(view, "catalog/service", /*shows_node=*/true);
+    std::map<std::string, std::set<std::string_view>> services;
+    VisitSelected({"default", ""}, view, [&](const Instance& instance) {
+      if (view.filter.IsAll() ? view.MayWrite(1) : !CatalogEntryOf(view, instance, entries)->empty())
+        services[instance.service()].insert(instance.tags().begin(), instance.tags().end());
+    });
+    for (const auto& [service, tags] : services) write(service, tags);
+  }
+  return ConsulAnswerOfText(json.EndObject().Take());
 }
 
 HttpResponse CatalogOfService(const ConsulView& view) {
   EntryList list(view, "catalog/service", /*shows_node=*/true);
-  VisitSelected(NamedServices(view), view, [&](const Instance& instance) {
-    if (!HasConsulTags(instance, view.request)) return;
-    list.Add(instance, [&] { return OneEntry(CatalogServiceJson(instance, NodeJsonIn(view, instance))); });
+  VisitSelected(TaggedServices(view), view, [&](const Instance& instance) {
+    if (HasConsulTags(instance, view.request)) list.Add(CatalogEntryOf(view, instance, list));
   });
   return list.Answer();
 }
@@ -46,26 +64,29 @@ HttpResponse CatalogNodes(const ConsulView& view) {
   return list.Answer();
 }
 
-ConsulJson CatalogOfNode(const ConsulView& view) {
+HttpResponse CatalogOfNode(const ConsulView& view) {
   const std::optional<Instance> node = NodeInPath(view);
-  if (!node) return nullptr;
-  return {{"Node", NodeJsonIn(view, *node)}, {"Services", ServicesJson(NodeOf(*node), view)}};
+  if (!node) return ConsulAnswer(nullptr);
+  JsonWriter json;
+  json.BeginObject().Name("Node").Raw(ConsulText(NodeJsonIn(view, *node))).Name("Services");
+  return ConsulAnswerOfText(WriteServices(ServicesWithIds(view, NodeOf(*node)), json).EndObject().Take());
 }
 
-ConsulJson CatalogNodeServices(const ConsulView& view) {
+HttpResponse CatalogNodeServices(const ConsulView& view) {
   const std::optional<Instance> node = NodeInPath(view);
-  if (!node) return {{"Node", nullptr}, {"Services", nullptr}};
-  ConsulJson services = ConsulJson::array();
-  for (ConsulJson& one : ServicesJson(NodeOf(*node), view)) services.push_back(std::move(one));
-  return {{"Node", NodeJsonIn(view, *node)}, {"Services", std::move(services)}};
+  if (!node) return ConsulAnswer({{"Node", nullptr}, {"Services", nullptr}});
+  JsonWriter json;
+  json.BeginObject().Name("Node").Raw(ConsulText(NodeJsonIn(view, *node))).Name("Services").BeginList();
+  for (const auto& [id, text] : ServicesWithIds(view, NodeOf(*node))) json.Raw(*text);
+  return ConsulAnswerOfText(json.EndList().EndObject().Take());
 }
 
 }  // namespace
 
 void AddCatalogReads(HttpRouter& router, ConsulReader& reader) {
   using NodesRead = ConsulReader::NodesRead;
-  reader.AddRead(router, "/v1/catalog/services", Rule::kServiceList, {.sample = CatalogServiceSample()},
-                 CatalogServices);
+  router.Add("GET", "/v1/catalog/services", Rule::kServiceList,
+             reader.ReadHandler({.sample = CatalogServiceSample()}, CatalogServices));
   reader.AddChangedServices(router, "/v1/catalog/changed-services");
   router.Add("GET", "/v1/catalog/service/*", Rule::kServiceRead,
              reader.ReadHandler({.one_service = true,
@@ -82,8 +103,9 @@ void AddCatalogReads(HttpRouter& router, ConsulReader& reader) {
                                 CatalogNodes));
   const ConsulReader::ReadKind of_node{
       .of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = AgentServiceSample()};
-  reader.AddRead(router, "/v1/catalog/node/*", Rule::kServiceList, of_node, CatalogOfNode);
-  reader.AddRead(router, "/v1/catalog/node-services/*", Rule::kServiceList, of_node, CatalogNodeServices);
+  router.Add("GET", "/v1/catalog/node/*", Rule::kServiceList, reader.ReadHandler(of_node, CatalogOfNode));
+  router.Add("GET", "/v1/catalog/node-services/*", Rule::kServiceList,
+             reader.ReadHandler(of_node, CatalogNodeServices));
 }
 
 }  // namespace cairn::server

@@ -389,10 +389,6 @@ absl::StatusOr<ConsulFilter> ConsulFilter::Parse(std::string_view text, const Co
   return filter;
 }
 
-void ConsulFilter::AddIfTaken(ConsulJson entry, ConsulJson* list) const {
-  if (Takes(entry)) list->push_back(std::move(entry));
-}
-
 bool ConsulFilter::Takes(const ConsulJson& entry) const {
   return root_ == nullptr || server::Takes(*root_, entry);
 }

@@ -39,8 +39,6 @@ class ConsulFilter {
   static absl::StatusOr<ConsulFilter> Parse(std::string_view text, const ConsulJson& sample);
 
   bool Takes(const ConsulJson& entry) const;
-  // Appends the entry to the list if the filter takes it.
-  void AddIfTaken(ConsulJson entry, ConsulJson* list) const;
   // Without looking at any.
   bool IsAll() const { return root_ == nullptr; }
   const std::string& text() const { return text_; }

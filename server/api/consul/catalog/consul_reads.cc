@@ -15,10 +15,8 @@ namespace cairn::server {
 namespace {
 
 constexpr size_t kMostNodesChanged = 1'000;
-// A worker writes an answer that may have more bytes of JSON than this.
-constexpr size_t kMaxAnswerBytesOnLoop = 512 << 10;
-// The names and fixed fields of one service or check in JSON.
-constexpr size_t kEntryBytes = 500;
+// A worker writes an answer that needs more new JSON than this, beside its cached parts.
+constexpr size_t kMaxNewBytesOnLoop = 512 << 10;
 // A pattern in a filter can take far longer for each byte than writing JSON does.
 constexpr size_t kFilterSlowdown = 32;
 constexpr absl::Duration kAnswersSlice = absl::Milliseconds(2);
@@ -48,12 +46,14 @@ ConsulJson ChangedServicesJson(const Registry& registry, storage::Revision after
 // One read: what was asked and how it is answered.
 struct ConsulReader::Read {
   // Makes the body and the status, on any thread.
-  HttpResponse Write(const InstanceSource& registry, bool has_auth, const Visible& visible,
-                     uint64_t rebuilds) const {
+  HttpResponse Write(const InstanceSource& registry, bool has_auth, const Visible& visible, uint64_t rebuilds,
+                     ConsulBudget& budget) const {
     HttpResponse response = compose({registry, options->datacenter, options->name, options->callers, has_auth,
-                                     request, filter, visible, *parts, rebuilds});
+                                     request, filter, visible, *parts, rebuilds, budget});
     if (scope.service.empty()) return response;
-    registry.Visit(scope, [&](const Instance& instance) {
+    RegistryScope troubled = scope;
+    troubled.only_troubled = true;
+    registry.Visit(troubled, [&](const Instance& instance) {
       const bool is_degraded = instance.held() && visible.Service(scope.name_space, instance.service());
       if (is_degraded) response.headers.emplace_back("X-Cairn-Degraded", "true");
       return !is_degraded;
@@ -225,6 +225,7 @@ storage::Revision ConsulReader::NodesOfServiceChangedAt(RegistryScope service) {
   const Registry& registry = *options_->registry;
   const storage::Revision at_service = registry.ChangedAt(service);
   const storage::Revision at_nodes = registry.ChangedAt({kConsulNodes, ""});
+  if (at_nodes <= at_service) return at_nodes;  // The service's own change is the later one anyway.
   const bool is_full = nodes_changed_.size() >= kMostNodesChanged;
   if (is_full && !nodes_changed_.contains(service.service)) nodes_changed_.clear();
   NodesChanged& known = nodes_changed_[service.service];
@@ -250,7 +251,9 @@ void ConsulReader::Answer(const std::shared_ptr<Read>& read, HttpReply reply, bo
         if (failed && !self->options_->leader() && !stale && !read->consistent) {
           return self->Answer(read, std::move(reply), /*stale=*/true);
         }
-        if (header.ok()) return self->AnswerInTurn({read, *std::move(header), stale, std::move(reply)});
+        if (header.ok())
+          return self->AnswerInTurn(
+              std::make_shared<Due>(Due{read, *std::move(header), stale, std::move(reply)}));
         self->Refuse(*read, header.status(), std::move(reply));
       });
 }
@@ -264,7 +267,7 @@ void ConsulReader::Refuse(const Read& read, const absl::Status& status, HttpRepl
   reply(std::move(refused));
 }
 
-void ConsulReader::AnswerInTurn(Due due) {
+void ConsulReader::AnswerInTurn(DuePtr due) {
   due_.push_back(std::move(due));
   if (!std::exchange(answering_, true)) PostAnswers();
 }
@@ -278,24 +281,24 @@ void ConsulReader::PostAnswers() {
 void ConsulReader::AnswerSome() {
   const absl::Duration end = options_->loop->Now() + kAnswersSlice;
   do {
-    Due due = std::move(due_.front());
+    const DuePtr due = std::move(due_.front());
     due_.pop_front();
     if (options_->registry->ready()) {
-      Respond(std::move(due));
+      Respond(due);
     } else {
-      Answer(due.read, std::move(due.reply), due.stale);  // the state has been replaced since
+      Answer(due->read, std::move(due->reply), due->stale);  // the state has been replaced since
     }
   } while (!due_.empty() && options_->loop->Now() < end);
   answering_ = !due_.empty();
   if (answering_) PostAnswers();
 }
 
-void ConsulReader::VisitInputs(const Read& read, const std::function<bool(const Instance&)>& visit) const {
+std::vector<CatalogInstancePtr> ConsulReader::InputsOf(const Read& read) const {
   const Registry& registry = *options_->registry;
-  bool goes_on = true;
+  std::vector<CatalogInstancePtr> inputs;
   const std::function<bool(const Instance&)> one = [&](const Instance& instance) {
-    goes_on = goes_on && visit(instance);
-    return goes_on;
+    inputs.push_back(registry.FindInstance(instance.namespace_(), instance.service(), instance.id()));
+    return true;
   };
   if (read.of_caller) {
     for (const std::string& node : {options_->callers.Of(read.request).node, read.request.below}) {
@@ -318,7 +321,7 @@ void ConsulReader::VisitInputs(const Read& read, const std::function<bool(const 
       registry.VisitNode(kConsulNodes, NodeOf(instance), one);
       return one(instance);
     });
-    if (!read.scope.service.empty()) return;
+    if (!read.scope.service.empty()) return inputs;
     // The right on one of its services shows a node.
     registry.Visit({kConsulNodes, ""}, [&](const Instance& record) {
       if (!is_needed(record)) return true;
@@ -329,109 +332,93 @@ void ConsulReader::VisitInputs(const Read& read, const std::function<bool(const 
   } else {
     for (const char* name_space : {"default", kConsulNodes}) registry.Visit({name_space, ""}, one);
   }
+  return inputs;
 }
 
-bool ConsulReader::IsLarge(const Read& read) const {
-  const size_t limit = kMaxAnswerBytesOnLoop / (read.filter.IsAll() ? 1 : kFilterSlowdown);
-  size_t bytes = 0;
-  VisitInputs(read, [&](const Instance& instance) {
-    // Each check repeats the tags of its service.
-    bytes += (kEntryBytes + instance.ByteSizeLong()) * (1 + static_cast<size_t>(instance.checks_size()));
-    return bytes <= limit;
-  });
-  return bytes > limit;
-}
-
-ConsulReader::Composition ConsulReader::Composed(const Due& due, const Visible& visible) {
+AnswerKey ConsulReader::KeyOf(const Due& due, const Visible& visible) const {
   const Read& read = *due.read;
-  if (read.lists_changes)
-    return std::make_shared<ComposedAnswer>(ComposedAnswer{
-        ConsulAnswer(ChangedServicesJson(*options_->registry, read.after, due.index, visible))});
   std::string node =
       read.of_caller || read.lists_caller ? options_->callers.Of(read.request).node : std::string();
   // Callers whose nodes are in the catalog anyway share one answer.
   if (read.lists_caller && FindNodeAddress(*options_->registry, node)) node.clear();
-  AnswerCache::Question question{.path = read.request.path,
-                                 .node = std::move(node),
-                                 .query = read.request.query,
-                                 .visible = visible.id(),
-                                 .rebuilds = options_->registry->rebuilds()};
-  std::erase_if(question.query, IsBesideQuestion);
-  if (const HttpResponse* known = answers_.Find(question, due.index))
-    return std::make_shared<ComposedAnswer>(ComposedAnswer{*known});
-  if (const auto begun = composing_.find({question, due.index}); begun != composing_.end())
-    return begun->second.answer;
-  if (options_->worker != nullptr && IsLarge(read)) return ComposeOnWorker(due, visible, std::move(question));
-  HttpResponse response =
-      read.Write(*options_->registry, options_->auth_table().enabled(), visible, question.rebuilds);
-  answers_.Put(std::move(question), due.index, response);
-  return std::make_shared<ComposedAnswer>(ComposedAnswer{std::move(response)});
+  AnswerKey key{absl::StrCat(visible.id(), " "),
+                absl::StrCat(options_->registry->rebuilds(), " ", due.index.value())};
+  key.Add(read.request.path);
+  key.Add(node);
+  for (const auto& parameter : read.request.query) {
+    if (IsBesideQuestion(parameter)) continue;
+    key.Add(parameter.first);
+    key.Add(parameter.second);
+  }
+  return key;
 }
 
-ConsulReader::Composition ConsulReader::ComposeOnWorker(const Due& due, const Visible& visible,
-                                                        AnswerCache::Question question) {
-  std::vector<CatalogInstancePtr> inputs;
-  VisitInputs(*due.read, [&](const Instance& one) {
-    inputs.push_back(options_->registry->FindInstance(one.namespace_(), one.service(), one.id()));
-    return true;
-  });
-  ComposingKey key(std::move(question), due.index);
-  Composing& composing = composing_[key];
-  Composition answer = composing.answer = std::make_shared<ComposedAnswer>();
-  answer->waiting = &composing.waiting;
-  const Caller caller = due.reply.caller().WithHangUpCheck([self = shared_from_this(), answer] {
-    const auto has_hung_up = [](const Due& one) { return one.reply.HasHungUp(); };
-    return !answer->waiting->empty() && std::ranges::all_of(*answer->waiting, has_hung_up);
-  });
+void ConsulReader::FindAnswer(const DuePtr& due, const Visible& visible, Composed Due::* answer) {
+  const std::shared_ptr<const Read> read = due->read;
+  const Registry& registry = *options_->registry;
+  Composed& found = (*due).*answer;
+  if (read->lists_changes) {
+    found = std::make_shared<HttpResponse>(
+        ConsulAnswer(ChangedServicesJson(registry, read->after, due->index, visible)));
+    return;
+  }
+  AnswerKey key = KeyOf(*due, visible);
+  found = answers_.Find(key);
+  if (found != nullptr) return;
+  SharedAnswers<HttpResponse>::Done done = [self = shared_from_this(), due, answer](const auto& written) {
+    (*due).*answer = written.ok() ? *written : std::make_shared<HttpResponse>(ConsulError(written.status()));
+    // A refusal can come at once. Respond() then counts this answer as found.
+    if (due->awaited > 0 && --due->awaited == 0) self->AnswerInTurn(due);
+  };
+  const Caller caller = due->reply.WaitingCaller();
+  if (answers_.Join(key, caller, done)) return;
+
+  const bool has_auth = options_->auth_table().enabled();
+  ConsulBudget budget;
+  if (options_->worker != nullptr)
+    budget.bytes = kMaxNewBytesOnLoop / (read->filter.IsAll() ? 1 : kFilterSlowdown);
+  HttpResponse response = read->Write(registry, has_auth, visible, registry.rebuilds(), budget);
+  if (!budget.is_exceeded) {
+    found = answers_.Keep(std::move(key), std::move(response));
+    return;
+  }
+  std::vector<CatalogInstancePtr> inputs = InputsOf(*read);
   const size_t bytes = inputs.size() * sizeof(CatalogInstancePtr);
-  const auto response = std::make_shared<HttpResponse>();
-  options_->worker->Run(
-      caller, bytes,
-      [response, read = due.read, visible, has_auth = options_->auth_table().enabled(),
-       rebuilds = key.first.rebuilds, inputs = std::move(inputs)]() mutable {
-        *response = read->Write(InstanceSnapshot(std::move(inputs)), has_auth, visible, rebuilds);
-        return absl::OkStatus();
-      },
-      [self = shared_from_this(), key = std::move(key), response](const absl::Status& status) {
-        self->OnComposed(key, std::move(*response), status);
-      },
-      due.read->scope.service);
-  return answer;
+  auto write = [read, visible, has_auth, rebuilds = registry.rebuilds(),
+                inputs = std::move(inputs)]() mutable {
+    ConsulBudget unlimited;
+    return read->Write(InstanceSnapshot(std::move(inputs)), has_auth, visible, rebuilds, unlimited);
+  };
+  answers_.WriteOnWorker(*options_->worker,
+                         {std::move(key), caller, bytes, read->scope.service, std::move(write)},
+                         std::move(done));
 }
 
-void ConsulReader::OnComposed(const ComposingKey& key, HttpResponse response, const absl::Status& status) {
-  Composing composed = std::move(composing_.extract(key).mapped());
-  if (status.ok()) answers_.Put(key.first, key.second, response);
-  *composed.answer = {status.ok() ? std::move(response) : ConsulError(status)};
-  for (Due& due : composed.waiting) AnswerInTurn(std::move(due));
-}
-
-void ConsulReader::Respond(Due due) {
+void ConsulReader::Respond(const DuePtr& due) {
   // The rights are checked again after each wait for the worker.
-  const absl::StatusOr<Visible> visible = VisibleIn(due.reply.caller(), *due.read);
-  if (!visible.ok()) return due.reply(ConsulError(visible.status()));
-  if (due.answer == nullptr || due.visible_id != visible->id()) {
-    due.visible_id = visible->id();
-    if (due.read->node_in_path) {
+  const absl::StatusOr<Visible> visible = VisibleIn(due->reply.caller(), *due->read);
+  if (!visible.ok()) return due->reply(ConsulError(visible.status()));
+  if (std::exchange(due->visible_id, visible->id()) != visible->id()) {
+    if (due->read->node_in_path) {
       // A worker may still use the old object.
-      due.read = std::make_shared<Read>(*due.read);
-      due.read->request.below = StoredNodeName(*options_->registry, *due.read->node_in_path);
+      due->read = std::make_shared<Read>(*due->read);
+      due->read->request.below = StoredNodeName(*options_->registry, *due->read->node_in_path);
     }
-    due.index = IndexOf(*due.read);
-    due.answer = Composed(due, visible->Untracked());
-    due.without_anonymous = visible->UsesAnonymous() ? Composed(due, visible->WithoutAnonymous()) : nullptr;
+    due->index = IndexOf(*due->read);
+    due->without_anonymous = nullptr;
+    FindAnswer(due, visible->Untracked(), &Due::answer);
+    if (visible->UsesAnonymous()) FindAnswer(due, visible->WithoutAnonymous(), &Due::without_anonymous);
+    due->awaited = (due->answer == nullptr ? 1 : 0) +
+                   (visible->UsesAnonymous() && due->without_anonymous == nullptr ? 1 : 0);
+    if (due->awaited > 0) return;
   }
-  for (const ComposedAnswer* part : {due.answer.get(), due.without_anonymous.get()}) {
-    if (part != nullptr && part->waiting != nullptr) return part->waiting->push_back(std::move(due));
-  }
-  if (due.without_anonymous != nullptr && visible->UsesAnonymous() &&
-      due.without_anonymous->response.body != due.answer->response.body)
+  if (due->without_anonymous != nullptr && visible->UsesAnonymous() &&
+      due->without_anonymous->content() != due->answer->content())
     visible->NoteAnonymous();
-  HttpResponse response =
-      due.answer.use_count() == 1 ? std::move(due.answer->response) : due.answer->response;
-  AddConsulHeaders(IndexNotBelow(due.read->after, due.index, storage::Revision(due.header.revision())),
-                   static_cast<bool>(options_->leader()), due.header.age_ms(), &response);
-  due.reply(std::move(response));
+  HttpResponse response = *due->answer;
+  AddConsulHeaders(IndexNotBelow(due->read->after, due->index, storage::Revision(due->header.revision())),
+                   static_cast<bool>(options_->leader()), due->header.age_ms(), &response);
+  due->reply(std::move(response));
 }
 
 }  // namespace cairn::server

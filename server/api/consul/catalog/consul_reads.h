@@ -22,9 +22,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/api/consul/catalog/answer_cache.h"
 #include "server/api/consul/catalog/read_view.h"
 #include "server/api/consul/shared/blocking_query.h"
+#include "server/api/shared/shared_answers.h"
+#include "server/services/registry/catalog.h"
 
 namespace cairn::server {
 
@@ -60,13 +61,7 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
   using Instance = v1::Instance;
   struct Read;
   class Held;
-  // An answer's body and status. `waiting` is set until the worker has written them.
-  struct Due;
-  struct ComposedAnswer {
-    HttpResponse response = {};
-    std::vector<Due>* waiting = nullptr;
-  };
-  using Composition = std::shared_ptr<ComposedAnswer>;
+  using Composed = SharedAnswers<HttpResponse>::Shared;  // an answer's body and status
   // A read whose answer may be given.
   struct Due {
     std::shared_ptr<Read> read;
@@ -74,17 +69,13 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
     bool stale = false;
     HttpReply reply;
     // Set once the answer is begun.
-    uint64_t visible_id = 0;
+    std::optional<uint64_t> visible_id = std::nullopt;
     storage::Revision index = {};
-    Composition answer = nullptr;
-    Composition without_anonymous = nullptr;  // only if Visible::UsesAnonymous()
+    Composed answer = nullptr;
+    Composed without_anonymous = nullptr;  // only if Visible::UsesAnonymous()
+    int awaited = 0;                       // how many of these two the worker has yet to write
   };
-  // The reads that wait for one answer of the worker.
-  struct Composing {
-    Composition answer;
-    std::vector<Due> waiting = {};
-  };
-  using ComposingKey = std::pair<AnswerCache::Question, storage::Revision>;
+  using DuePtr = std::shared_ptr<Due>;
 
   void BeginRead(const HttpRequest& request, const ReadKind& kind, const Compose& compose, HttpReply reply);
   // Consul merges doubled slashes. They stay only if a service has them in its name.
@@ -97,18 +88,16 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
   void Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool stale);
   void Refuse(const Read& read, const absl::Status& status, HttpReply reply);
   // Spreads answers over turns of the loop. One change may wake thousands, and they must not delay Raft.
-  void AnswerInTurn(Due due);
+  void AnswerInTurn(DuePtr due);
   void PostAnswers();
   void AnswerSome();
   // Answers the read, or lets it wait for the worker.
-  void Respond(Due due);
-  // The answer for a caller who sees `visible`, from the cache if possible.
-  Composition Composed(const Due& due, const Visible& visible);
-  // Visits each instance that the answer can depend on, until `visit` returns false.
-  void VisitInputs(const Read& read, const std::function<bool(const Instance&)>& visit) const;
-  bool IsLarge(const Read& read) const;
-  Composition ComposeOnWorker(const Due& due, const Visible& visible, AnswerCache::Question question);
-  void OnComposed(const ComposingKey& key, HttpResponse response, const absl::Status& status);
+  void Respond(const DuePtr& due);
+  // Sets `answer` for a caller who sees `visible`, now or when the worker has written it.
+  void FindAnswer(const DuePtr& due, const Visible& visible, Composed Due::* answer);
+  AnswerKey KeyOf(const Due& due, const Visible& visible) const;
+  // Returns each instance that the answer can depend on.
+  std::vector<CatalogInstancePtr> InputsOf(const Read& read) const;
   // The revision of the last change of what the answer depends on.
   storage::Revision IndexOf(const Read& read);
   storage::Revision NodesOfServiceChangedAt(RegistryScope service);
@@ -116,10 +105,9 @@ class ConsulReader final : public std::enable_shared_from_this<ConsulReader> {
   const ConsulOptionsPtr options_;
   const std::shared_ptr<BlockingQueries> blocking_ = std::make_shared<BlockingQueries>(BlockingQueries{
       *options_->loop, *options_->registry, options_->revision, options_->age, options_->max_blocking});
-  AnswerCache answers_;
+  SharedAnswers<HttpResponse> answers_ = SharedAnswers<HttpResponse>(32 << 20);
   const std::shared_ptr<RenderedParts> parts_ = std::make_shared<RenderedParts>();
-  std::map<ComposingKey, Composing> composing_;
-  std::deque<Due> due_;
+  std::deque<DuePtr> due_;
   bool answering_ = false;  // AnswerSome is posted, or runs
   // When the nodes of each service last changed. Each waiting query asks for that after a change of any
   // node's check. The map is bounded.

@@ -20,6 +20,7 @@
 #include "server/api/consul/shared/consul_query.h"
 #include "server/api/consul/shared/host_binding.h"
 #include "server/api/consul/shared/node_record.h"
+#include "server/api/consul/shared/session_request.h"
 
 namespace cairn::server {
 namespace {
@@ -61,10 +62,6 @@ std::vector<ConsulJson> NodeOwnChecks(const InstanceSource& registry, const Inst
   return checks;
 }
 
-void AddChecksIfTaken(std::vector<ConsulJson> checks, const ConsulFilter& filter, ConsulJson* list) {
-  for (ConsulJson& check : checks) filter.AddIfTaken(std::move(check), list);
-}
-
 HttpResponse ServiceHealth(const ConsulView& view) {
   const HttpRequest& request = view.request;
   const std::string* passing = request.Query("passing");
@@ -82,7 +79,7 @@ HttpResponse ServiceHealth(const ConsulView& view) {
   };
   EntryList list(view, "health/service", /*shows_node=*/true);
   std::vector<HealthEntry> entries;
-  VisitSelected(NamedServices(view), view, [&](const Instance& instance) {
+  VisitSelected(TaggedServices(view), view, [&](const Instance& instance) {
     if (only_passing && instance.state() != v1::INSTANCE_STATE_PASSING) return;
     if (!HasConsulTags(instance, request)) return;
     RenderedParts::Text text = list.PartOf(instance, [&] { return OneEntry(json_of(instance)); });
@@ -91,13 +88,14 @@ HttpResponse ServiceHealth(const ConsulView& view) {
     if (!only_passing || node_passes) entries.push_back({&instance, node_passes, std::move(text)});
   });
   MarkConsulStandbys(entries);
+  EntryList standbys(view, "health/service standby", /*shows_node=*/true);
+  EntryList weighted(view, "health/service weighted", /*shows_node=*/true, /*filters=*/false);
   for (HealthEntry& entry : entries) {
     if (entry.is_standby && only_passing) continue;
     if (HasOwnRank(entry)) {
-      const ConsulJson json = ShowRank(entry, json_of(*entry.instance));
-      // The filter may reject the check that a standby has just got.
-      if (entry.is_standby && !view.filter.Takes(json)) continue;
-      entry.text = std::make_shared<const std::string>(ConsulText(json));
+      const auto ranked = [&] { return OneEntry(ShowRank(entry, json_of(*entry.instance))); };
+      // The filter may reject the check that a standby has just got. It does not judge the changed weight.
+      entry.text = (entry.is_standby ? standbys : weighted).PartOf(*entry.instance, ranked);
     }
     list.Add(std::move(entry.text));
   }
@@ -111,17 +109,24 @@ HttpResponse ChecksOfService(const ConsulView& view) {
   return list.Answer();
 }
 
-ConsulJson ChecksOfNode(const ConsulView& view) {
-  ConsulJson json = ConsulJson::array();
+HttpResponse ChecksOfNode(const ConsulView& view) {
+  EntryList list(view, "checks any", /*shows_node=*/false);
   const std::optional<Instance> node = NodeInPath(view);
-  if (!node) return json;
+  if (!node) return list.Answer();
+  const auto add = [&](const ConsulJson& check) {
+    if (view.filter.Takes(check)) list.Add(std::make_shared<const std::string>(ConsulText(check)));
+  };
   std::vector<ConsulJson> checks = NodeChecks(view.registry).Of(NodeOf(*node)).checks;
-  for (const Instance& service : VisibleServicesOf(view, NodeOf(*node))) {
-    for (ConsulJson& check : ShownChecks(service)) checks.push_back(std::move(check));
-  }
+  std::ranges::for_each(checks, add);
+  const size_t own = checks.size();
   AddSerfHealth(*node, &checks);
-  AddChecksIfTaken(std::move(checks), view.filter, &json);
-  return json;
+  bool adds_serf_health = checks.size() > own;
+  for (const Instance* service : VisibleServicesOf(view, NodeOf(*node))) {
+    list.Add(*service, [&] { return ShownChecks(*service); });
+    if (HasCheck(std::string(kNodeHealthCheck), *service)) adds_serf_health = false;
+  }
+  if (adds_serf_health) add(checks.back());
+  return list.Answer();
 }
 
 HttpResponse ChecksInState(const std::string& state, const ConsulView& view) {
@@ -142,9 +147,9 @@ HttpResponse ChecksInState(const std::string& state, const ConsulView& view) {
       of_nodes.Add(node, [&] { return in_state(NodeOwnChecks(view.registry, node)); });
     });
   } else {
-    VisitSelected({kConsulNodes, ""}, view, add);
+    VisitSelected({.name_space = kConsulNodes, .service = "", .only_troubled = true}, view, add);
   }
-  VisitSelected({"default", ""}, view, add);
+  VisitSelected({.name_space = "default", .service = "", .only_troubled = !shows_passing}, view, add);
   of_nodes.Add(std::move(of_instances));
   return of_nodes.Answer();
 }
@@ -155,10 +160,17 @@ HttpResponse AgentHealth(const ConsulView& view, bool by_id) {
   NodeChecks nodes(view.registry);
   ConsulJson entries = ConsulJson::array();
   size_t worst = 0;
-  ConsulInstances services = VisibleServicesOf(view, view.caller().node);
+  ConsulInstances services;
+  for (const Instance* service : VisibleServicesOf(view, view.caller().node)) {
+    if ((by_id ? ServiceIdOf(*service) : service->service()) == request.below && view.MayWrite(*service))
+      services.push_back(*service);
+  }
   if (by_id) services = OnePerId(view, std::move(services));
   for (const Instance& service : services) {
-    if ((by_id ? ServiceIdOf(service) : service.service()) != request.below) continue;
+    // Each entry repeats the checks of the node.
+    view.registry.Visit({kConsulNodes, NodeOf(service)},
+                        [&view](const Instance& record) { return view.MayWrite(record); });
+    if (view.budget.is_exceeded) break;
     std::vector<ConsulJson> checks = ChecksWithNode(service, nodes);
     const size_t verdict = WorstVerdictOf(checks);
     worst = std::max(worst, verdict);
@@ -197,9 +209,10 @@ void AddHealthReads(HttpRouter& router, ConsulReader& reader) {
   }
   router.Add("GET", "/v1/health/checks/*", Rule::kServiceRead,
              reader.ReadHandler({.one_service = true, .sample = CheckSample()}, ChecksOfService));
-  reader.AddRead(router, "/v1/health/node/*", Rule::kServiceList,
+  router.Add("GET", "/v1/health/node/*", Rule::kServiceList,
+             reader.ReadHandler(
                  {.of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-                 ChecksOfNode);
+                 ChecksOfNode));
   // These two states include serfHealth of the caller's node.
   for (const std::string state : {"any", "passing"}) {
     router.Add("GET", "/v1/health/state/" + state, Rule::kServiceList,

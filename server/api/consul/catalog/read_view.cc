@@ -1,7 +1,6 @@
 #include "server/api/consul/catalog/read_view.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -23,6 +22,27 @@ bool DescribesNodeBetter(const v1::Instance& instance, const v1::Instance& known
 
 }  // namespace
 
+bool ConsulView::MayWrite(size_t bytes) const {
+  budget.is_exceeded = budget.is_exceeded || bytes > budget.bytes;
+  if (!budget.is_exceeded) budget.bytes -= bytes;
+  return !budget.is_exceeded;
+}
+
+bool ConsulView::MayWrite(const Instance& instance) const {
+  constexpr size_t kEntryBytes = 500;  // The names and fixed fields of one service or check in JSON.
+  // Each check repeats the tags of its service.
+  return !budget.is_exceeded && MayWrite((kEntryBytes + instance.ByteSizeLong()) *
+                                         (1 + static_cast<size_t>(instance.checks_size())));
+}
+
+RegistryScope TaggedServices(const ConsulView& view) {
+  RegistryScope scope = NamedServices(view);
+  for (const auto& [name, value] : view.request.query) {
+    if (name == "tag" && !value.empty()) scope.tag_bits |= TagBitsOf(value);
+  }
+  return scope;
+}
+
 bool HasAskedTags(const HttpRequest& request, const Instance& instance) {
   return HasConsulTags(instance, request);
 }
@@ -38,24 +58,43 @@ void VisitSelected(const RegistryScope& scope, const ConsulView& view, const Con
 void VisitNodes(const ConsulView& view, const ConsulVisitor& visit) {
   struct Known {
     const Instance* instance;
-    bool is_final = false;  // It describes its node.
+    bool is_final;  // It describes its node.
   };
   absl::flat_hash_map<std::string_view, Known> nodes;
+  std::vector<std::string_view> names;
+  const auto is_selected = [&view](const Instance& instance) {
+    return IsShown(view.registry, instance, view.visible) &&
+           HasNodeMeta(view.registry, instance, view.request);
+  };
+  const auto is_open = [&nodes](std::string_view node) {
+    const auto known = nodes.find(node);
+    return known == nodes.end() || !known->second.is_final;
+  };
+  const auto offer = [&](std::string_view node, const Instance& instance, bool is_final) {
+    const auto [known, is_new] = nodes.try_emplace(node, Known{&instance, is_final});
+    if (is_new) names.push_back(node);
+    if (is_final) known->second = {&instance, true};
+    return !is_final;
+  };
+  const auto merge_names = [&names](size_t sorted) {
+    std::ranges::inplace_merge(names, names.begin() + static_cast<ptrdiff_t>(sorted));
+  };
+  // A registered record says all about its node, so that node's services need no visit.
+  view.registry.VisitByNode(kConsulNodes, is_open, [&](std::string_view node, const Instance& record) {
+    return !IsRegisteredNode(record) || !is_selected(record) || offer(node, record, true);
+  });
   for (const char* name_space : {"default", kConsulNodes}) {
-    VisitSelected({name_space, ""}, view, [&nodes](const Instance& instance) {
-      const auto [known, is_new] = nodes.try_emplace(NodeNameOf(instance), Known{&instance});
-      Known& best = known->second;
-      if (is_new || best.is_final) return;
-      if (DescribesNodeBetter(instance, *best.instance)) best.instance = &instance;
-      best.is_final = DescribesNode(*best.instance);
+    const size_t sorted = names.size();
+    view.registry.VisitByNode(name_space, is_open, [&](std::string_view node, const Instance& instance) {
+      return !is_selected(instance) || offer(node, instance, DescribesNode(instance));
     });
+    merge_names(sorted);
   }
   const Instance caller = InstanceOfNode(view.caller());
-  if (IsShown(view.registry, caller, view.visible) && HasNodeMeta(view.registry, caller, view.request))
-    nodes.try_emplace(NodeNameOf(caller), Known{&caller});
-  std::vector<std::pair<std::string_view, Known>> sorted(nodes.begin(), nodes.end());
-  std::ranges::sort(sorted, {}, &decltype(sorted)::value_type::first);
-  for (const auto& [name, known] : sorted) visit(*known.instance);
+  const size_t sorted = names.size();
+  if (is_selected(caller)) offer(NodeNameOf(caller), caller, false);
+  merge_names(sorted);
+  for (const std::string_view name : names) visit(*nodes.at(name).instance);
 }
 
 std::optional<Instance> NodeInPath(const ConsulView& view) {
@@ -81,10 +120,13 @@ std::optional<Instance> NodeInPath(const ConsulView& view) {
   return InstanceOfNode(caller);
 }
 
-ConsulInstances VisibleServicesOf(const ConsulView& view, const std::string& node) {
-  return ServicesOfNode(view.registry, node, [&view](const Instance& one) {
-    return view.visible.Service("default", one.service());
+std::vector<const Instance*> VisibleServicesOf(const ConsulView& view, const std::string& node) {
+  std::vector<const Instance*> services;
+  view.registry.VisitNode("default", node, [&](const Instance& one) {
+    if (view.visible.Service("default", one.service())) services.push_back(&one);
+    return true;
   });
+  return services;
 }
 
 ConsulInstances SortedFor(const Visible& visible, SharedId kind, ConsulInstances instances) {
@@ -103,15 +145,6 @@ ConsulInstances OnePerId(const ConsulView& view, ConsulInstances services) {
     if (ids.insert(ServiceIdOf(service)).second) kept.push_back(std::move(service));
   }
   return kept;
-}
-
-ConsulJson ServicesJson(const std::string& node, const ConsulView& view) {
-  std::map<std::string, ConsulJson> services;
-  for (const Instance& instance : OnePerId(view, VisibleServicesOf(view, node))) {
-    ConsulJson service = AgentServiceJson(instance, view.datacenter);
-    if (view.filter.Takes(service)) services[ServiceIdOf(instance)] = std::move(service);
-  }
-  return ConsulObjectOf(services);
 }
 
 }  // namespace cairn::server

@@ -1,4 +1,5 @@
 // /v1/kv
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -64,8 +65,8 @@ HttpResponse NotFound() {
   return response;
 }
 
-HttpResponse RawValue(const internal::ConsulEntry& entry) {
-  HttpResponse response = HttpResponse::Text(200, entry.value());
+HttpResponse RawValue(const std::string& value) {
+  HttpResponse response = HttpResponse::Text(200, value);
   response.content_type = "text/plain";
   // A browser is to make nothing of what anybody may have put.
   response.headers.emplace_back("X-Content-Type-Options", "nosniff");
@@ -74,38 +75,39 @@ HttpResponse RawValue(const internal::ConsulEntry& entry) {
 }
 
 HttpResponse ShowKeys(const HttpRequest& request, const std::vector<ConsulRow>& rows) {
-  const std::vector<internal::ConsulEntry> entries = EntriesOf(rows);
-  if (entries.empty()) return NotFound();
-  if (HasQuery(request, "raw") && !HasQuery(request, "recurse")) return RawValue(entries.front());
-  std::string list;
-  for (const internal::ConsulEntry& entry : entries) {
-    list.push_back(list.empty() ? '[' : ',');
-    AppendKeyJson(entry, &list);
-  }
-  list.push_back(']');
-  return ConsulAnswerOfText(std::move(list));
+  const auto first = std::ranges::find(rows, Space::kEtcd, &ConsulRow::space);
+  if (first == rows.end()) return NotFound();
+  if (HasQuery(request, "raw") && !HasQuery(request, "recurse")) return RawValue(*first->value.bytes);
+  constexpr size_t kBytesAroundKey = 100;
+  size_t bytes = 0;
+  for (const ConsulRow& row : rows)
+    bytes += kBytesAroundKey + row.key.size() + row.value.bytes->size() * 4 / 3;
+  JsonWriter json;
+  json.Reserve(bytes);
+  json.BeginList();
+  VisitConsulKeys(rows, [&json](const internal::ConsulEntry& entry) { WriteConsulKey(entry, json); });
+  return ConsulAnswerOfText(json.EndList().Take());
 }
 
 // ?keys: names alone; with a separator only up to the first one behind the prefix, each such name once.
 HttpResponse ShowNames(const HttpRequest& request, const std::vector<ConsulRow>& rows) {
   const std::string* separator = request.Query("separator");
   if (separator == nullptr) separator = request.Query("seperator");  // as older clients have it
-  std::string list;
-  std::string_view last;
+  if (rows.empty() && !request.below.empty()) return NotFound();
+  JsonWriter json;
+  json.BeginList();
+  std::optional<std::string_view> last;
   for (const ConsulRow& row : rows) {
     std::string_view name = row.key;
     if (separator != nullptr && !separator->empty()) {
       const size_t at = name.find(*separator, request.below.size());
       if (at != std::string::npos) name = name.substr(0, at + separator->size());
-      if (!list.empty() && name == last) continue;
+      if (name == last) continue;
     }
-    list.push_back(list.empty() ? '[' : ',');
-    AppendConsulString(name, &list);
+    json.String(name);
     last = name;
   }
-  if (list.empty() && !request.below.empty()) return NotFound();
-  list.append(list.empty() ? "[]" : "]");
-  return ConsulAnswerOfText(std::move(list));
+  return ConsulAnswerOfText(json.EndList().Take());
 }
 
 }  // namespace

@@ -91,14 +91,11 @@ absl::Status ReadOp(const ConsulJson& json, ConsulOp* op) {
 
 HttpResponse TxnResponse(const internal::ConsulResult& result) {
   if (result.errors().empty()) {
-    std::string json = R"({"Results":[)";
-    for (const internal::ConsulEntry& entry : result.entries()) {
-      json.append(json.back() == '[' ? R"({"KV":)" : R"(,{"KV":)");
-      AppendKeyJson(entry, &json);
-      json.push_back('}');
-    }
-    json.append(R"(],"Errors":null})");
-    return ConsulAnswerOfText(std::move(json));
+    JsonWriter json;
+    json.BeginObject().Name("Results").BeginList();
+    for (const internal::ConsulEntry& entry : result.entries())
+      WriteConsulKey(entry, json.BeginObject().Name("KV")).EndObject();
+    return ConsulAnswerOfText(json.EndList().Name("Errors").Null().EndObject().Take());
   }
   ConsulJson errors = ConsulJson::array();
   for (const internal::ConsulOpError& error : result.errors())

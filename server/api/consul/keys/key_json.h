@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
+#include "common/json_writer.h"
 #include "proto/internal/consul.pb.h"
 #include "server/api/consul/keys/store_reads.h"
 #include "server/api/consul/shared/consul_instance.h"
@@ -14,10 +16,11 @@
 namespace cairn::server {
 
 // An empty value is null, as in Consul; `Session` is there only while the key is locked.
-void AppendKeyJson(const internal::ConsulEntry& entry, std::string* out);
+JsonWriter& WriteConsulKey(const internal::ConsulEntry& entry, JsonWriter& json);
 
-// The keys among the rows of etcd's space, each with what its mark among the others says.
-std::vector<internal::ConsulEntry> EntriesOf(const std::vector<ConsulRow>& rows);
+// Visits the keys among the rows of etcd's space, each with what its mark among the others says.
+void VisitConsulKeys(const std::vector<ConsulRow>& rows,
+                     absl::FunctionRef<void(const internal::ConsulEntry&)> visit);
 
 }  // namespace cairn::server
 

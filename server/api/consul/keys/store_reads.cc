@@ -17,6 +17,20 @@ constexpr absl::Duration kLeastWaitForOtherKeys = absl::Milliseconds(500);
 // The loop writes an answer of this size in a few milliseconds.
 constexpr size_t kRowsOnLoop = 1'000;
 constexpr size_t kRowBytesOnLoop = 1 << 20;
+constexpr size_t kKeyAnswerBytesKept = 16 << 20;
+
+// The scopes of a path with doubled slashes depend on the caller's rights.
+std::string QuestionOf(const HttpRequest& request, const StoreReads::Scopes& scopes) {
+  AnswerKey key{.question = absl::StrCat(scopes.size(), " ")};
+  for (const storage::ScanScope& scope : scopes) key.Add(scope.prefix);
+  key.Add(request.path);
+  for (const auto& [name, value] : request.query) {
+    if (name == "index" || name == "wait" || name == "token") continue;
+    key.Add(name);
+    key.Add(value);
+  }
+  return std::move(key.question);
+}
 }  // namespace
 
 struct StoreReads::Read {
@@ -35,7 +49,7 @@ struct StoreReads::Read {
   ConsulQuery query;
   Scopes scopes;
   RenderRows render;
-  Question question;
+  std::string question;
 };
 
 // What a look has found, for all who asked.
@@ -127,6 +141,7 @@ class StoreReads::Held final : public BlockingQuery {
 StoreReads::StoreReads(const ConsulStoreOptions& options)
     : options_(options),
       waits_(options.kernel->loop()),
+      answers_(kKeyAnswerBytesKept),
       blocking_(std::make_shared<BlockingQueries>(
           BlockingQueries{options.kernel->loop(), *options.registry,
                           [kernel = options.kernel] { return kernel->store_status().revision(); },
@@ -148,6 +163,7 @@ void StoreReads::OnApplied(std::span<const storage::RevisionEvents> events) {
 }
 
 void StoreReads::OnStateReplaced() {
+  ++replaced_states_;
   keys_changed_ = options_.kernel->store_status().revision();
   waits_.WakeAll();
 }
@@ -166,13 +182,8 @@ void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows ren
   read->request = request;
   read->scopes = std::move(scopes);
   read->render = std::move(render);
-  read->question = {request.path, request.query};
-  std::erase_if(read->question.second, [](const auto& parameter) {
-    return parameter.first == "index" || parameter.first == "wait" || parameter.first == "token";
-  });
+  read->question = QuestionOf(request, read->scopes);
   if (read->query.index == 0) return Answer(read, std::move(reply));
-  // The scopes of a path with doubled slashes depend on the caller's rights.
-  read->question.second.emplace_back("scopes", std::to_string(read->scopes.size()));
   Hold(std::move(read), std::move(reply));
 }
 
@@ -294,6 +305,7 @@ void StoreReads::Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done 
   ++scans_;
   const auto progress = std::make_shared<Progress>();
   progress->found.age_ms = age_ms;
+  progress->found.replaced_states = replaced_states_;
   progress->found.revision = options_.kernel->store_status().revision();
   if (keys_changed_ == Revision()) keys_changed_ = progress->found.revision;
   // Taken before the scan: a later value could hide a key that is created meanwhile.
@@ -335,19 +347,24 @@ bool StoreReads::NeedsWorker(const absl::StatusOr<ConsulFound>& found) const {
 
 void StoreReads::RenderOnWorker(const Caller& caller, std::shared_ptr<Read> read, ConsulFound& found,
                                 absl::AnyInvocable<void(HttpResponse)> done) {
-  const auto rendered = std::make_shared<HttpResponse>();
+  // Any change of the rows raises the index. A compaction during the scan can hide a deletion, but not from
+  // the count.
+  AnswerKey key{read->question,
+                absl::StrCat(found.replaced_states, " ", found.index.value(), " ", found.rows.size())};
   const size_t bytes = found.bytes + found.rows.size() * sizeof(ConsulRow);
-  // `done` keeps the read, so the loop destroys it.
-  const Read* const asked = read.get();
-  options_.worker->Run(
-      caller, bytes,
-      [rendered, asked, rows = std::exchange(found.rows, {})] {
-        *rendered = asked->render(asked->request, rows);
-        return absl::OkStatus();
-      },
-      [rendered, read = std::move(read), done = std::move(done)](const absl::Status& status) mutable {
-        done(status.ok() ? std::move(*rendered) : ConsulError(status));
-      });
+  // `tell` keeps the read, so the loop destroys it.
+  auto write = [asked = read.get(), rows = std::exchange(found.rows, {})] {
+    return asked->render(asked->request, rows);
+  };
+  SharedAnswers<HttpResponse>::Done tell = [read = std::move(read),
+                                            done = std::move(done)](const auto& answer) mutable {
+    done(answer.ok() ? **answer : ConsulError(answer.status()));
+  };
+  if (auto known = answers_.Find(key)) return tell(std::move(known));
+  if (answers_.Join(key, caller, tell)) return;
+  answers_.WriteOnWorker(*options_.worker,
+                         {.key = std::move(key), .caller = caller, .bytes = bytes, .write = std::move(write)},
+                         std::move(tell));
 }
 
 HttpResponse StoreReads::Render(const Read& read, const absl::StatusOr<ConsulFound>& found) {

@@ -33,6 +33,7 @@
 #include "absl/status/statusor.h"
 #include "server/api/consul/shared/blocking_query.h"
 #include "server/api/consul/shared/callers.h"
+#include "server/api/shared/shared_answers.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/scope_waits.h"
 #include "server/core/kernel/system_listener.h"
@@ -78,9 +79,10 @@ struct ConsulFound {
   storage::Revision index;
   // Set if keys were asked for and there are none: the latest change of any key.
   std::optional<storage::Revision> any_key_index;
-  storage::Revision revision;  // of the store when the read began
-  int64_t age_ms = 0;          // of what a member without a quorum has
-  size_t bytes = 0;            // of the rows' keys and values
+  storage::Revision revision;    // of the store when the read began
+  uint64_t replaced_states = 0;  // likewise
+  int64_t age_ms = 0;            // of what a member without a quorum has
+  size_t bytes = 0;              // of the rows' keys and values
 };
 
 class StoreReads final : public std::enable_shared_from_this<StoreReads>, private SystemListener {
@@ -108,8 +110,6 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
  private:
   struct Read;
   class Held;
-  // What tells one query from another beside its token and how long it waits: path and parameters.
-  using Question = std::pair<std::string, std::vector<std::pair<std::string, std::string>>>;
   using Asking = std::vector<std::weak_ptr<Held>>;
   struct Answered;
 
@@ -128,7 +128,7 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   void Look(const Caller& caller, const std::shared_ptr<Read>& read, Done done);
   void Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done done);
   bool NeedsWorker(const absl::StatusOr<ConsulFound>& found) const;
-  // Takes the rows of `found`.
+  // Takes the rows of `found`. It calls `done` at once if it has written the same rows before.
   void RenderOnWorker(const Caller& caller, std::shared_ptr<Read> read, ConsulFound& found,
                       absl::AnyInvocable<void(HttpResponse)> done);
   static HttpResponse Render(const Read& read, const absl::StatusOr<ConsulFound>& found);
@@ -145,7 +145,9 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   const ConsulStoreOptions options_;
   ScopeWaits waits_;
   // Who waits for a look that has not begun. There is an entry as long as one is posted or under way.
-  std::map<Question, Asking> asking_;
+  std::map<std::string, Asking> asking_;
+  SharedAnswers<HttpResponse> answers_;  // the large ones
+  uint64_t replaced_states_ = 0;
   // The latest change of any key, or a later revision if this member has seen none. 0 before the first read.
   storage::Revision keys_changed_;
   const std::shared_ptr<BlockingQueries> blocking_;

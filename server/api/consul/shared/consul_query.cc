@@ -97,16 +97,6 @@ std::string ConsulText(const ConsulJson& json) {
   return json.dump(-1, ' ', false, ConsulJson::error_handler_t::replace);
 }
 
-void AppendConsulString(std::string_view text, std::string* out) {
-  bool is_plain = true;
-  for (const char c : text) is_plain &= c >= ' ' && c <= '~' && c != '"' && c != '\\';
-  if (is_plain) {
-    out->append(1, '"').append(text).push_back('"');
-  } else {
-    out->append(ConsulText(text));
-  }
-}
-
 HttpResponse ConsulAnswer(const ConsulJson& json) { return ConsulAnswerOfText(ConsulText(json)); }
 
 HttpResponse ConsulAnswerOfText(std::string json) {

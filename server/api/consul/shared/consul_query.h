@@ -65,8 +65,6 @@ void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms
 
 // Bytes that are not UTF-8 become U+FFFD.
 std::string ConsulText(const ConsulJson& json);
-// Appends what ConsulText() gives for this string.
-void AppendConsulString(std::string_view text, std::string* out);
 HttpResponse ConsulAnswerOfText(std::string json);
 HttpResponse ConsulAnswer(const ConsulJson& json);
 HttpResponse AnswerToAgent(std::string message, int status = 200);  // a serialized message

@@ -22,8 +22,8 @@ TEST(Utf8Test, TextIsWhatIsWellFormedUtf8) {
 }
 
 TEST(KvJsonTest, OtherBytesAreBase64) {
-  EXPECT_EQ(BytesToJson("plain"), "plain");
-  EXPECT_EQ(BytesToJson("\xff").dump(), R"({"base64":"/w=="})");
+  JsonWriter json;
+  EXPECT_EQ(WriteKvBytes("\xff", WriteKvBytes("plain", json)).Take(), R"("plain",{"base64":"/w=="})");
 }
 
 TEST(KvJsonTest, ALeaseIsSixteenDigits) {

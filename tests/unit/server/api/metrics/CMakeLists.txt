@@ -7,6 +7,7 @@ cairn_test(metrics_test
     process_stats_test.cc
     ${unit}/server/wire/transport/transport_metrics_test.cc
     ${unit}/server/api/shared/rendered_parts_test.cc
+    ${unit}/server/api/shared/shared_answers_test.cc
     ${unit}/server/api/shared/watch_events_test.cc
   LINK mvcc_store_disk cairn_metrics cairn_transport cairn_etcd cairn_watch cairn_rpc cairn_mvcc cairn_storage
   LABELS unit sanitized threads)

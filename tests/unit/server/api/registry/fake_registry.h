@@ -213,8 +213,11 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
-  void DiscoverEncoded(const Caller&, cairn::v1::DiscoverRequest, Done<std::string> done) override {
-    done(absl::UnimplementedError("for gRPC"));
+  void DiscoverEncoded(const Caller& caller, cairn::v1::DiscoverRequest request,
+                       Done<std::string> done) override {
+    Discover(caller, std::move(request), [done = std::move(done)](const auto& found) mutable {
+      found.ok() ? done(found->SerializeAsString()) : done(found.status());
+    });
   }
 
   // The first that can be used.

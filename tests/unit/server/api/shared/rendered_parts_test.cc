@@ -11,11 +11,10 @@ class RenderedPartsTest : public testing::Test {
  protected:
   // Returns true if the part had to be rendered.
   bool Renders(const std::string& kind, const std::string& name, int64_t revision, size_t bytes = 1000) {
-    bool has_rendered = false;
-    const RenderedParts::Text text = parts_.Get(*parts_.GroupOf(kind), name, {revision}, [&] {
-      has_rendered = true;
-      return std::string(bytes, name.front());
-    });
+    const auto group = parts_.GroupOf(kind);
+    RenderedParts::Text text = parts_.Find(*group, name, {revision});
+    const bool has_rendered = text == nullptr;
+    if (has_rendered) text = parts_.Keep(*group, name, {revision}, std::string(bytes, name.front()));
     EXPECT_EQ(*text, std::string(bytes, name.front()));
     return has_rendered;
   }

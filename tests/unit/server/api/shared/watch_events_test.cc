@@ -15,13 +15,13 @@ std::shared_ptr<const std::string> Response(std::string bytes) {
 
 TEST(EventTextsTest, AResponseIsWrittenOnceHoweverManyAreSentIt) {
   int written = 0;
-  EventTexts texts([&](const std::string& response) {
+  EventTexts texts{[&](const std::string& response) {
     ++written;
     return "data: " + response;
-  });
+  }};
   const auto first = Response("1"), second = Response("1");
   const auto text = texts.Of(first);
-  EXPECT_EQ(*text, "data: 1");
+  EXPECT_EQ(text->text, "data: 1");
   EXPECT_EQ(texts.Of(first), text);
   EXPECT_EQ(written, 1);
   EXPECT_NE(texts.Of(second), text) << "another response, though it says the same";
@@ -29,21 +29,17 @@ TEST(EventTextsTest, AResponseIsWrittenOnceHoweverManyAreSentIt) {
   EXPECT_EQ(written, 2);
 }
 
-TEST(EventTextsTest, ALaterResponseAtTheSameAddressHasATextOfItsOwn) {
-  EventTexts texts([](const std::string& response) { return response; });
-  std::string bytes = "first";
-  const auto at = [&] { return std::shared_ptr<const std::string>(&bytes, [](const std::string*) {}); };
-  EXPECT_EQ(*texts.Of(at()), "first");
-  bytes = "second";
-  EXPECT_EQ(*texts.Of(at()), "second");
+TEST(EventTextsTest, NoLaterResponseGetsTheAddressOfOneThatHasAText) {
+  EventTexts texts{[](const std::string& response) { return response; }};
+  for (int i = 0; i < 3000; ++i) ASSERT_EQ(texts.Of(Response(std::to_string(i)))->text, std::to_string(i));
 }
 
 TEST(EventTextsTest, FewTextsAreKept) {
   int written = 0;
-  EventTexts texts([&](const std::string&) {
+  EventTexts texts{[&](const std::string&) {
     ++written;
     return std::string(5 << 20, 'x');
-  });
+  }};
   const auto first = Response("");
   texts.Of(first);
   for (int i = 0; i < 3; ++i) texts.Of(Response(""));

@@ -220,9 +220,10 @@ TEST_F(CatalogTest, ANodesNameWithAZeroByteIsNobodys) {
 TEST_F(CatalogTest, TagsOfAServiceAreSortedAndEachOnce) {
   Put("web", "a", {.tags = {"v2", "blue"}});
   Put("web", "b", {.tags = {"blue"}});
-  EXPECT_THAT(Catalog::TagsOf(*catalog_.Find("default", "web")), ElementsAre("blue", "v2"));
+  EXPECT_THAT(catalog_.Find("default", "web")->tags,
+              ElementsAre(testing::Pair("blue", 2), testing::Pair("v2", 1)));
   Delete("web", "a");
-  EXPECT_THAT(Catalog::TagsOf(*catalog_.Find("default", "web")), ElementsAre("blue"));
+  EXPECT_THAT(catalog_.Find("default", "web")->tags, ElementsAre(testing::Pair("blue", 1)));
 }
 
 // What can be seen of a catalog at a revision.
@@ -233,7 +234,9 @@ std::string Describe(const Catalog& catalog) {
         service.name.name_space + "/" + service.name.service + " " + std::to_string(service.healthy) + ":";
     for (const auto& [id, instance] : service.instances) {
       text += id + "=" + instance->encoded + "@" + std::to_string(instance->lease) + ",";
+      EXPECT_EQ(service.troubled.contains(id), instance->shown.state() != INSTANCE_STATE_PASSING);
     }
+    for (const auto& [id, instance] : service.troubled) text += id + "!" + instance->encoded;
     return true;
   });
   text += std::to_string(catalog.instances());
