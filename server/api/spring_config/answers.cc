@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "common/check.h"
 #include "common/formats/line_files.h"
 #include "common/formats/spring_profiles.h"
 #include "common/formats/tree_builder.h"
@@ -38,14 +39,19 @@ HttpResponse JsonDocument(std::string body) {
   return response;
 }
 
-// The header is the first field. It has the store's revision, which changes with any write.
-std::string_view WithoutHeader(std::string_view config) {
+// Reads no item, because the version follows the header.
+std::string VersionOfEncoded(const std::string& config) {
   google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(config.data()),
                                                static_cast<int>(config.size()));
-  uint32_t bytes = 0;
-  const bool has_header = input.ReadTag() >> 3 == v1::GetConfigResponse::kHeaderFieldNumber &&
-                          input.ReadVarint32(&bytes) && input.Skip(static_cast<int>(bytes));
-  return has_header ? config.substr(static_cast<size_t>(input.CurrentPosition())) : config;
+  std::string field;
+  for (const uint32_t number :
+       {v1::GetConfigResponse::kHeaderFieldNumber, v1::GetConfigResponse::kVersionFieldNumber}) {
+    int bytes = 0;
+    const bool is_read = input.ReadTag() >> 3 == number && input.ReadVarintSizeAsInt(&bytes) &&
+                         input.ReadString(&field, bytes);
+    CAIRN_CHECK(is_read) << "a configuration begins with its header and its version";
+  }
+  return field;
 }
 
 // The result is valid until `parent` gets another child.
@@ -169,7 +175,8 @@ AnswerKey KeyOfAnswer(const ConfigRequest& request, const std::vector<FetchedSou
     key.Add(part);
   for (const std::string& name : request.applications) key.Add(name);
   for (const std::string& name : request.profiles) key.Add(name);
-  for (const FetchedSource& source : sources) key.Add(WithoutHeader(source.config));
+  for (const FetchedSource& source : sources)
+    absl::StrAppend(&key.version, VersionOfEncoded(source.config), "\n");
   return key;
 }
 

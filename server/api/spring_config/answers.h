@@ -19,7 +19,7 @@ struct FetchedSource {
   std::string config;  // an encoded cairn.v1.GetConfigResponse
 };
 
-// The key has all that this caller has fetched, so a shared answer shows nothing more.
+// Rights do not change an answer, because a caller who may not read a secret gets no sources.
 AnswerKey KeyOfAnswer(const ConfigRequest& request, const std::vector<FetchedSource>& sources);
 
 // The strongest source comes first.

@@ -32,8 +32,8 @@ enum class QueryKind : uint32_t {
   kConfigReportOfUser = 10,    // an internal.UserReport; a cairn.v1.ReportConfigResponse
   kConfigTakeBackOfUser = 11,  // an internal.UserReport; nothing
   kXdsStatus = 12,             // the request of the xDS status call; the response of that member alone
-  // A cairn.v1.ListConfigsResponse with names; the same with that member's counts. Without names, the answer
-  // has the namespaces whose release a client may have rejected.
+  // A cairn.v1.ListConfigsResponse with names; the same with that member's counts. With `more`, the answer
+  // also names other namespaces whose release a client may have rejected.
   kConfigClientCounts = 13,
   kZooKeeperSessions =
       14,                // a cairn.v1.ListZooKeeperSessionsRequest; the response with that member's clients

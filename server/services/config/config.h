@@ -81,6 +81,7 @@ class Config {
   virtual void Get(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
                    Done<v1::GetConfigResponse> done) = 0;
   // The same as wire bytes, composed from parts that stand encoded already: for gRPC.
+  // The bytes begin with the header and the version.
   virtual void GetEncoded(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
                           Done<std::string> done) = 0;
   // Call it from the callback of the read, so that it notes the release that the client has got.

@@ -167,7 +167,7 @@ bool KeepsVerdict(const JsonSchema& schema, const ReleaseToCheck& release) {
     const std::optional<json> before = ScalarOf(*former), after = ScalarOf(*item);
     if (!before.has_value() || !after.has_value()) return false;
     const auto schemas = SchemasOfKey(schema, item->key());
-    if (!schemas.has_value() || !AreJudgedAlike(*schemas, *before, *after)) return false;
+    if (!schemas.has_value() || !CanReplace(*schemas, *before, *after)) return false;
   }
   return true;
 }

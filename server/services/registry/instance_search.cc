@@ -57,9 +57,14 @@ class InstanceConditions {
     if (!request_.id().empty() && instance.id() != request_.id()) return false;
     if (!address_.Matches(instance.address()) || !selector_.Matches(instance)) return false;
     if (request_.search().empty()) return true;
-    WriteTarget(instance);
     return std::ranges::all_of(request_.search(), [&](const std::string& text) {
-      return ContainsIgnoringCase(instance.id(), text) || ContainsIgnoringCase(target_, text);
+      if (ContainsIgnoringCase(instance.id(), text) || ContainsIgnoringCase(instance.address(), text))
+        return true;
+      // Only such a text can reach beyond the address, and most searches need no look at the ports.
+      if (text.find_first_of("[]:") == std::string::npos && !std::ranges::all_of(text, absl::ascii_isdigit))
+        return false;
+      WriteTarget(instance);
+      return ContainsIgnoringCase(target_, text);
     });
   }
 

@@ -5,7 +5,7 @@ import time
 
 import pytest
 from harness import wait_until
-from harness.auth import OK, ask_http, outcome
+from harness.auth import OK, AuthCluster, ask_http, outcome
 from harness.folders import Folder, cluster_with_secrets
 from harness.logins import SECONDS, client_of, own_settings
 from harness.protections import edit_of
@@ -199,3 +199,17 @@ def test_a_release_ages_from_its_replacement(cluster, shop, publish):
     cluster.root.Config.SetRetention(namespace=shop.shop, retention={"max_age_s": 2})
     assert [release["number"] for release in shop.releases()] == [4, 3, 2]
     wait_until(lambda: keeps_from(shop.shop, 4), SECONDS, "the age", 0.2)
+
+
+def test_an_edit_after_a_rollback_to_a_forced_release_checks_all_items(server):
+    def setting(key, value, **more):
+        return {"set": [{"key": key, "value": value}], **more}
+
+    with AuthCluster(server) as cluster:
+        config, name = cluster.root.Config, {"namespace": "acme/prod/shop"}
+        config.Publish(**name, edit=setting("a", "1", schema='{"required": ["b"]}'), force=True)
+        config.Publish(**name, edit=setting("a", "2", schema=""))
+        config.Rollback(**name, to=1)
+        assert "Missing required property 'b'" in outcome(config.Publish, **name, edit=setting("a", "3"))[1]
+        config.Publish(**name, edit=setting("b", "1"))
+        config.Publish(**name, edit=setting("a", "3"))

@@ -50,16 +50,31 @@ size_t WorstVerdictOf(const std::vector<ConsulJson>& checks) {
 
 std::vector<ConsulJson> ChecksWithNode(const Instance& service, NodeChecks& nodes) {
   std::vector<ConsulJson> checks = RoutingChecks(service);
-  const std::vector<ConsulJson>& of_node = nodes.Of(NodeOf(service)).checks;
+  const std::vector<ConsulJson>& of_node = nodes.Of(NodeOf(service));
   checks.insert(checks.end(), of_node.begin(), of_node.end());
   return checks;
 }
 
 // The checks of the instance's node itself.
 std::vector<ConsulJson> NodeOwnChecks(const InstanceSource& registry, const Instance& instance) {
-  std::vector<ConsulJson> checks = NodeChecks(registry).Of(NodeOf(instance)).checks;
+  std::vector<ConsulJson> checks = NodeChecks(registry).Of(NodeOf(instance));
   AddSerfHealth(instance, &checks);
   return checks;
+}
+
+// `failures` remembers the result for each record, as a part that is empty if all checks pass.
+bool NodePasses(const ConsulView& view, std::string node, EntryList& failures) {
+  bool passes = true;
+  view.registry.Visit({kConsulNodes, std::move(node)}, [&](const Instance& record) {
+    const auto render = [&record] {
+      const bool fails = std::ranges::any_of(
+          ShownChecks(record), [](const ConsulJson& check) { return check["Status"] != "passing"; });
+      return fails ? OneEntry(true) : std::vector<ConsulJson>();
+    };
+    passes = !MayHaveFailingCheck(record) || failures.PartOf(record, render)->empty();
+    return false;
+  });
+  return passes;
 }
 
 HttpResponse ServiceHealth(const ConsulView& view) {
@@ -78,13 +93,14 @@ HttpResponse ServiceHealth(const ConsulView& view) {
                       {"Checks", std::move(checks)}};
   };
   EntryList list(view, "health/service", /*shows_node=*/true);
+  EntryList failures(view, "node fails", /*shows_node=*/false, /*filters=*/false);
   std::vector<HealthEntry> entries;
   VisitSelected(TaggedServices(view), view, [&](const Instance& instance) {
     if (only_passing && instance.state() != v1::INSTANCE_STATE_PASSING) return;
     if (!HasConsulTags(instance, request)) return;
     RenderedParts::Text text = list.PartOf(instance, [&] { return OneEntry(json_of(instance)); });
     if (text->empty()) return;
-    const bool node_passes = nodes.Passes(NodeOf(instance));
+    const bool node_passes = NodePasses(view, NodeOf(instance), failures);
     if (!only_passing || node_passes) entries.push_back({&instance, node_passes, std::move(text)});
   });
   MarkConsulStandbys(entries);
@@ -116,7 +132,7 @@ HttpResponse ChecksOfNode(const ConsulView& view) {
   const auto add = [&](const ConsulJson& check) {
     if (view.filter.Takes(check)) list.Add(std::make_shared<const std::string>(ConsulText(check)));
   };
-  std::vector<ConsulJson> checks = NodeChecks(view.registry).Of(NodeOf(*node)).checks;
+  std::vector<ConsulJson> checks = NodeChecks(view.registry).Of(NodeOf(*node));
   std::ranges::for_each(checks, add);
   const size_t own = checks.size();
   AddSerfHealth(*node, &checks);

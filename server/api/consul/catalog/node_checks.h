@@ -18,17 +18,11 @@ class NodeChecks {
   // The registry outlives it.
   explicit NodeChecks(const InstanceSource& registry) : registry_(registry) {}
 
-  struct Found {
-    std::vector<ConsulJson> checks;
-    bool passes = true;  // all of them
-  };
-  const Found& Of(const std::string& node);
-  // As Of(node).passes, but most nodes need no JSON for it.
-  bool Passes(const std::string& node);
+  const std::vector<ConsulJson>& Of(const std::string& node);
 
  private:
   const InstanceSource& registry_;
-  std::map<std::string, Found> found_;
+  std::map<std::string, std::vector<ConsulJson>> found_;
 };
 
 }  // namespace cairn::server

@@ -35,6 +35,8 @@ class SchemaBudget {
     return Spend(kStepsPerVisit) && pattern.Matches(text);
   }
 
+  uint64_t steps() const { return steps_; }
+  uint64_t match_steps() const { return match_steps_; }
   bool exhausted() const { return steps_ > kMaxSteps || match_steps_ > kMaxMatchSteps; }
 
   // FAILED_PRECONDITION if the budget is used up, so that the publication can be forced.

@@ -390,12 +390,17 @@ class SchemaChecker {
 
 }  // namespace
 
-bool AreJudgedAlike(const std::vector<const SchemaNode*>& schemas, const json& one, const json& other) {
-  SchemaChecker judge(/*reports=*/false);
-  const auto is_alike = [&](const SchemaNode* node) {
-    return judge.Check(*node, one) == judge.Check(*node, other);
-  };
-  return std::ranges::all_of(schemas, is_alike) && !judge.budget().exhausted();
+bool CanReplace(const std::vector<const SchemaNode*>& schemas, const json& former, const json& next) {
+  SchemaChecker of_former(/*reports=*/false), of_next(/*reports=*/false);
+  return std::ranges::all_of(schemas, [&](const SchemaNode* node) {
+    const SchemaBudget had = of_former.budget(), has = of_next.budget();
+    const bool are_alike = of_former.Check(*node, former) == of_next.Check(*node, next);
+    const auto grows = [&](auto spent) {
+      return (of_next.budget().*spent)() - (has.*spent)() > (of_former.budget().*spent)() - (had.*spent)();
+    };
+    return are_alike && !of_former.budget().exhausted() && !grows(&SchemaBudget::steps) &&
+           !grows(&SchemaBudget::match_steps);
+  });
 }
 
 absl::Status CheckDocument(const JsonSchema& schema, const json& document, SchemaFaults* faults) {

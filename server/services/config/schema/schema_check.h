@@ -24,9 +24,10 @@ struct SchemaFaults {
 absl::Status CheckDocument(const JsonSchema& schema, const nlohmann::json& document,
                            SchemaFaults* faults = nullptr);
 
-// True if each schema accepts both values or refuses both, and the checks stay within one budget.
-bool AreJudgedAlike(const std::vector<const SchemaNode*>& schemas, const nlohmann::json& one,
-                    const nlohmann::json& other);
+// True if each schema accepts both values or refuses both, and none spends more of a document's budget on
+// `next`.
+bool CanReplace(const std::vector<const SchemaNode*>& schemas, const nlohmann::json& former,
+                const nlohmann::json& next);
 
 }  // namespace cairn::server
 

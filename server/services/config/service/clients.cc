@@ -21,7 +21,8 @@ namespace cairn::server {
 namespace {
 
 void AddAnswers(const MemberAnswers& answers, const Visible& visible,
-                absl::FunctionRef<void(std::string*)> show_reason, v1::ListConfigsResponse* list) {
+                absl::FunctionRef<void(std::string*)> show_reason, v1::ListConfigsResponse* list,
+                ConfigSuspects* suspects) {
   std::map<std::string, v1::ConfigClientCounts*> by_name;
   for (v1::ConfigSummary& summary : *list->mutable_configs()) {
     if (summary.release() != 0) by_name.emplace(summary.namespace_(), summary.mutable_clients());
@@ -34,6 +35,10 @@ void AddAnswers(const MemberAnswers& answers, const Visible& visible,
       continue;
     }
     for (v1::ConfigSummary& summary : *part.mutable_configs()) {
+      if (!summary.has_clients()) {
+        suspects->names.insert(summary.namespace_());
+        continue;
+      }
       auto& rejections = *summary.mutable_clients()->mutable_rejections();
       const auto is_hidden = [&visible](const auto& one) { return !visible.Config(one.namespace_()); };
       rejections.erase(std::remove_if(rejections.begin(), rejections.end(), is_hidden), rejections.end());
@@ -42,7 +47,9 @@ void AddAnswers(const MemberAnswers& answers, const Visible& visible,
         AddClientCounts(summary.clients(), sum->second);
     }
   }
-  for (const auto& [name, counts] : by_name) counts->set_unanswered_members(unanswered);
+  // A member that was silent in an earlier round has named no suspects.
+  suspects->unanswered_members = std::max(suspects->unanswered_members, unanswered);
+  for (const auto& [name, counts] : by_name) counts->set_unanswered_members(suspects->unanswered_members);
 }
 
 // An address may have asked several members. Its latest fetch counts.
@@ -227,42 +234,30 @@ uint32_t ConfigClients::CountOrphaned() const {
 }
 
 void ConfigClients::CountClients(const Caller& caller, bool reveal_reasons, v1::ListConfigsResponse list,
-                                 Done<v1::ListConfigsResponse> done) {
+                                 Done<v1::ListConfigsResponse> done,
+                                 std::shared_ptr<ConfigSuspects> suspects) {
   v1::ListConfigsResponse names;
+  names.set_more(suspects != nullptr);
   for (const v1::ConfigSummary& summary : list.configs()) {
     if (summary.release() == 0) continue;
     v1::ConfigSummary& asked = *names.add_configs();
     asked.set_namespace_(summary.namespace_());
     asked.set_release(summary.release());
   }
-  if (names.configs().empty()) return done(std::move(list));
+  if (names.configs().empty() && suspects == nullptr) return done(std::move(list));
   const std::string question = names.SerializeAsString();
   AskMembers(store_.kernel(), queries_, QueryKind::kConfigClientCounts, question,
              AnswerClientCounts(question), config_limits::kMemberTimeLimit,
-             [this, alive = store_.token(), caller, reveal_reasons,
+             [this, alive = store_.token(), caller, reveal_reasons, suspects = std::move(suspects),
               visible = store_.kernel().VisibleTo(caller, internal::CONFIG_READ).Untracked(),
               list = std::move(list), done = std::move(done)](const MemberAnswers& answers) mutable {
                if (!alive) return done(TableFeed::Stopping());
                const auto show = [&](std::string* reason) {
                  ShowReason(secrets_, caller, reveal_reasons, reason);
                };
-               AddAnswers(answers, visible, show, &list);
+               ConfigSuspects unused;
+               AddAnswers(answers, visible, show, &list, suspects != nullptr ? suspects.get() : &unused);
                done(std::move(list));
-             });
-}
-
-void ConfigClients::FindSuspects(Done<std::set<std::string>> done) {
-  AskMembers(store_.kernel(), queries_, QueryKind::kConfigClientCounts, "", AnswerClientCounts(""),
-             config_limits::kMemberTimeLimit,
-             [alive = store_.token(), done = std::move(done)](const MemberAnswers& answers) mutable {
-               if (!alive) return done(TableFeed::Stopping());
-               std::set<std::string> names;
-               for (const auto& [member, answer] : answers) {
-                 v1::ListConfigsResponse part;
-                 if (!answer.ok() || !part.ParseFromString(*answer)) continue;
-                 for (const v1::ConfigSummary& summary : part.configs()) names.insert(summary.namespace_());
-               }
-               done(std::move(names));
              });
 }
 
@@ -270,8 +265,10 @@ std::string ConfigClients::AnswerClientCounts(std::string_view question) const {
   v1::ListConfigsResponse names;
   if (!ParseRequest(question, &names)) return "";
   v1::ListConfigsResponse answer;
-  if (names.configs().empty()) {
-    for (const std::string& name : watches_.Suspects()) answer.add_configs()->set_namespace_(name);
+  if (names.more()) {
+    std::set<std::string> others = watches_.Suspects();
+    for (const v1::ConfigSummary& asked : names.configs()) others.erase(asked.namespace_());
+    for (const std::string& name : others) answer.add_configs()->set_namespace_(name);
   }
   int reasons = 0;
   for (const v1::ConfigSummary& asked : names.configs()) {

@@ -22,6 +22,12 @@ struct ConfigUsers {
   bool may_lack_some = false;   // A member has not answered.
 };
 
+// What the members know about the namespaces outside a list. It is not filtered by rights.
+struct ConfigSuspects {
+  std::set<std::string> names;  // A client may have rejected their releases.
+  uint32_t unanswered_members = 0;
+};
+
 class ConfigClients : public ServicePart {
  public:
   ConfigClients(ConfigStore& store, ConfigRights& rights, const Secrets& secrets, ConfigWatches& watches,
@@ -31,11 +37,10 @@ class ConfigClients : public ServicePart {
   void Clients(const Caller& caller, v1::ListConfigClientsRequest request,
                Done<v1::ListConfigClientsResponse> done);
   void Report(const Caller& caller, v1::ReportConfigRequest request, Done<v1::ReportConfigResponse> done);
-  // Asks all members, and fills in `clients` of each summary that has a release.
+  // Asks all members, and fills in `clients` of each summary that has a release. It adds to `suspects` if
+  // that is set.
   void CountClients(const Caller& caller, bool reveal_reasons, v1::ListConfigsResponse list,
-                    Done<v1::ListConfigsResponse> done);
-  // Asks all members for the namespaces whose release a client may have rejected, and checks no right.
-  void FindSuspects(Done<std::set<std::string>> done);
+                    Done<v1::ListConfigsResponse> done, std::shared_ptr<ConfigSuspects> suspects = nullptr);
   // Asks all members, and checks no right. The numbers stop at a limit.
   void CountUsers(const std::string& name, Done<ConfigUsers> done);
   // Counts the watches and fetches at this member that miss a deleted namespace, up to 10,000 each.

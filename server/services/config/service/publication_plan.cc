@@ -242,6 +242,8 @@ struct Planner : PlanSources {
   void PrepareLastChecks() {
     const bool has_schema = !WithSchema(plan).schema.empty();
     CollectHeirs();
+    plan.current_has_passed =
+        has_schema && plan.restored == nullptr && HasPassedItsSchema(plan.current.get());
     if (has_schema || !plan.heirs.empty()) OpenSecretsForSchema();
     if (wish.dry_run) Preview();
     plan.changes_guard = ChangesGuard();
@@ -266,9 +268,7 @@ struct Planner : PlanSources {
     const ReleaseContent* origin = (plan.restored != nullptr ? plan.restored : plan.current).get();
     if (origin != nullptr && !origin->record->forced() && plan.before.schema == plan.after.schema)
       release.accepted = (plan.restored != nullptr ? plan.after : plan.before).items();
-    // A rollback has passed another schema than its own. Nor has the schema always seen a secret's value.
-    release.trusts_accepted = !release.accepted.empty() && plan.restored == nullptr &&
-                              plan.current->record->restored() == 0 && !HasSecrets(*plan.current);
+    release.trusts_accepted = !release.accepted.empty() && plan.current_has_passed;
     for (const auto& [now, item] : ReplacedItems(plan.before, plan.after)) {
       if (plan.restored == nullptr) break;
       if (now == nullptr || !storage::SameItem(*now, *item)) release.restored_keys.insert(item->key());
@@ -302,6 +302,14 @@ struct Planner : PlanSources {
   static bool HasSecrets(const ReleaseContent& release) {
     return std::ranges::any_of(release.record->parts(),
                                [](const auto& part) { return !part.secret_keys().empty(); });
+  }
+
+  // A release that has changed the schema can be a rollback, which passes the schema that it replaces. Nor
+  // has a schema always seen a secret's value.
+  bool HasPassedItsSchema(const ReleaseContent* release) const {
+    if (release == nullptr || release->record->forced() || HasSecrets(*release)) return false;
+    const Releases::RecordPtr base = store.releases().Record({name, release->record->base()});
+    return base != nullptr && base->schema_part() == release->record->schema_part();
   }
 
   static void Warn(PublicationPlan& plan, const std::vector<std::string>& more) {

@@ -65,6 +65,7 @@ struct PublicationPlan {
   // The plan holds only after RunLastChecks(). If `is_slow`, call that beside the loop.
   absl::Status RunLastChecks();
   std::vector<absl::Status (*)(PublicationPlan&)> last_checks;
+  bool current_has_passed = false;  // All values of the current release are known to satisfy its schema.
   bool is_slow = false;
   bool force = false;
   std::optional<std::vector<std::string>> document_warnings;

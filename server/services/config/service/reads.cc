@@ -168,34 +168,28 @@ void ConfigReads::List(const Caller& caller, v1::ListConfigsRequest request,
   if (status.ok()) status = CheckListOrder(request);
   if (!status.ok()) return done(status);
   if (request.limit() == 0) request.set_limit(config_limits::kListDefault);
-  // Below that level, a member may not know the question for suspects.
-  if (request.order() != v1::CONFIG_ORDER_WORST_FIRST ||
-      store_.catalog().namespaces().size() <= request.limit() ||
-      store_.kernel().store().level() < storage::Level::kSafeChoices)
-    return ListPage(caller, std::move(request), std::nullopt, std::move(done));
-  clients_.FindSuspects(
-      [this, caller, request = std::move(request), done = std::move(done)](auto suspects) mutable {
-        if (!suspects.ok()) return done(suspects.status());
-        ListPage(caller, std::move(request), *std::move(suspects), std::move(done));
-      });
+  // Below that level, a member may name no suspects.
+  const bool uses_suspects = request.order() == v1::CONFIG_ORDER_WORST_FIRST &&
+                             store_.kernel().store().level() >= storage::Level::kSafeChoices;
+  ListPage(caller, std::move(request), uses_suspects ? std::make_shared<ConfigSuspects>() : nullptr,
+           std::move(done));
 }
 
 void ConfigReads::ListPage(const Caller& caller, v1::ListConfigsRequest request,
-                           std::optional<std::set<std::string>> suspects,
-                           Done<v1::ListConfigsResponse> done) {
+                           std::shared_ptr<ConfigSuspects> suspects, Done<v1::ListConfigsResponse> done) {
   const ReadOptions read = request.read();
   store_.Barrier(caller, read,
                  [this, caller, request = std::move(request), suspects = std::move(suspects),
                   done = std::move(done)](auto header) mutable {
                    if (!header.ok()) return done(header.status());
                    v1::ListConfigsResponse response =
-                       SelectConfigs(caller, request, suspects ? &*suspects : nullptr);
+                       SelectConfigs(caller, request, suspects != nullptr ? &suspects->names : nullptr);
                    *response.mutable_header() = *std::move(header);
-                   FinishList(caller, request, std::move(response), std::move(done));
+                   FinishList(caller, request, suspects, std::move(response), std::move(done));
                  });
 }
 
-// An order needs all namespaces, so the limit then applies later.
+// With an order, the list ends behind the page, and FinishList() cuts it.
 v1::ListConfigsResponse ConfigReads::SelectConfigs(const Caller& caller,
                                                    const v1::ListConfigsRequest& request,
                                                    const std::set<std::string>* suspects) const {
@@ -234,18 +228,21 @@ v1::ListConfigsResponse ConfigReads::SelectConfigs(const Caller& caller,
 }
 
 void ConfigReads::FinishList(const Caller& caller, const v1::ListConfigsRequest& request,
-                             v1::ListConfigsResponse list, Done<v1::ListConfigsResponse> done) {
+                             const std::shared_ptr<ConfigSuspects>& suspects, v1::ListConfigsResponse list,
+                             Done<v1::ListConfigsResponse> done) {
   // This order depends on the clients of the suspects too. The other orders count only those of the page.
   if (request.order() == v1::CONFIG_ORDER_WORST_FIRST) {
-    return clients_.CountClients(
-        caller, request.reveal_reasons(), std::move(list),
-        [request, done = std::move(done)](absl::StatusOr<v1::ListConfigsResponse> counted) mutable {
-          if (counted.ok()) {
-            SortWorstFirst(&*counted);
-            KeepOrderedPage(request.offset(), request.limit(), &*counted);
-          }
-          done(std::move(counted));
-        });
+    const bool is_first = suspects != nullptr && suspects->names.empty();
+    auto finish = [this, caller, request, suspects, is_first,
+                   done = std::move(done)](absl::StatusOr<v1::ListConfigsResponse> counted) mutable {
+      if (!counted.ok()) return done(counted.status());
+      if (is_first && !suspects->names.empty()) return ListPage(caller, request, suspects, std::move(done));
+      SortWorstFirst(&*counted);
+      KeepOrderedPage(request.offset(), request.limit(), &*counted);
+      done(std::move(counted));
+    };
+    return clients_.CountClients(caller, request.reveal_reasons(), std::move(list), std::move(finish),
+                                 suspects);
   }
   if (request.order() != v1::CONFIG_ORDER_UNSPECIFIED)
     KeepOrderedPage(request.offset(), request.limit(), &list);

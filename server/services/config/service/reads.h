@@ -56,12 +56,14 @@ class ConfigReads : public ServicePart {
                      std::function<absl::Status(const ConfigNamespace&, Response*)> fill);
   absl::Status AppendAskedItems(const Caller& caller, const v1::GetConfigRequest& request,
                                 const ConfigView& view, std::string* response) const;
-  // `suspects` is that of AddOrderedSummaries().
+  // With `suspects`, "worst first" counts only their clients and those of the page. It then lists again if
+  // that count has brought the first suspects.
   void ListPage(const Caller& caller, v1::ListConfigsRequest request,
-                std::optional<std::set<std::string>> suspects, Done<v1::ListConfigsResponse> done);
+                std::shared_ptr<ConfigSuspects> suspects, Done<v1::ListConfigsResponse> done);
   v1::ListConfigsResponse SelectConfigs(const Caller& caller, const v1::ListConfigsRequest& request,
                                         const std::set<std::string>* suspects) const;
-  void FinishList(const Caller& caller, const v1::ListConfigsRequest& request, v1::ListConfigsResponse list,
+  void FinishList(const Caller& caller, const v1::ListConfigsRequest& request,
+                  const std::shared_ptr<ConfigSuspects>& suspects, v1::ListConfigsResponse list,
                   Done<v1::ListConfigsResponse> done);
   void FillHistory(const Caller& caller, const std::string& name, v1::HistoryResponse response,
                    Done<v1::HistoryResponse> done);

@@ -97,6 +97,19 @@ TEST_F(ReleaseCheckTest, TrustInTheAcceptedReleaseNeverChangesTheVerdictOfAnEdit
   EXPECT_GT(refused, 50);
 }
 
+TEST_F(ReleaseCheckTest, AValueThatGrowsCountsAgainstTheBudgetOfTheWholeRelease) {
+  const std::string text(30'000, 'a');
+  ReleaseToCheck release{.schema = R"({"additionalProperties": {"pattern": "^[a-z]{1,500}"}})",
+                         .items = {},
+                         .accepted = {},
+                         .trusts_accepted = true};
+  for (const char* key : {"a", "b", "c", "d", "e", "f"})
+    release.items.push_back(Add(key, text, cairn::v1::CONFIG_FORMAT_TEXT));
+  release.accepted = release.items;
+  release.accepted[0] = Add("a", "a", cairn::v1::CONFIG_FORMAT_TEXT);
+  EXPECT_THAT(Run(release), HasSubstr("patterns are too large"));
+}
+
 TEST_F(ReleaseCheckTest, AnEditOfOneValueChecksNoTrustedItemAgain) {
   ReleaseToCheck release{.schema = R"({"additionalProperties": {"maximum": 5}})",
                          .items = {Add("a", "1"), Add("b", "9")},
