@@ -6,6 +6,7 @@ namespace cairn {
 
 std::string PercentDecode(std::string_view text, char plus, bool* malformed) {
   std::string decoded(text);
+  if (text.find('%') == std::string_view::npos && text.find('+') == std::string_view::npos) return decoded;
   char* out = decoded.data();
   const char* const end = text.data() + text.size();
   for (const char* at = text.data(); at != end; ++at, ++out) {

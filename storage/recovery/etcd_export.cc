@@ -22,7 +22,7 @@ namespace {
 
 // The bytes that one call handles. Making pages takes small steps, because those pages wait in memory.
 constexpr size_t kPreparingStepBytes = 4 << 20;
-constexpr size_t kMakingStepBytes = 896 << 10;
+constexpr size_t kMakingStepBytes = 448 << 10;
 
 struct StoredEvent {
   EventPosition position;

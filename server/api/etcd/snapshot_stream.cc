@@ -18,8 +18,8 @@
 namespace cairn::server {
 namespace {
 
-constexpr size_t kPartBytes = 1 << 20;
-// The shortest time from one part to the next. It leaves the machine room for other work, at 1 GiB/s.
+constexpr size_t kPartBytes = 512 << 10;
+// The shortest time from one part to the next. It leaves the machine room for other work, at 500 MiB/s.
 constexpr absl::Duration kPartPause = absl::Milliseconds(1);
 
 constexpr std::string_view kSnapshotPath = "/etcdserverpb.Maintenance/Snapshot";

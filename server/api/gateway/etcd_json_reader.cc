@@ -29,18 +29,23 @@ using google::protobuf::Message;
 // Counts objects and lists, also in unknown fields. One nested transaction takes three levels.
 constexpr int kMaxJsonDepth = 100;
 
+// Returns the size of `text` if the string has no end. A value can be long, so it looks only at the quotes.
+size_t ClosingQuoteOf(std::string_view text, size_t opening) {
+  for (size_t at = text.find('"', opening + 1); at != std::string_view::npos; at = text.find('"', at + 1)) {
+    const size_t backslashes = at - 1 - text.find_last_not_of('\\', at - 1);
+    if (backslashes % 2 == 0) return at;
+  }
+  return text.size();
+}
+
 // Returns the length of the object at the start of `text`. If the object is cut off, the parser reports that.
 absl::StatusOr<size_t> LengthOfObject(std::string_view text) {
   if (!text.starts_with('{')) return absl::InvalidArgumentError("the body must be a JSON object");
   int depth = 0;
-  bool in_string = false;
   for (size_t at = 0; at < text.size(); ++at) {
     const char c = text[at];
-    if (in_string) {
-      if (c == '\\') ++at;
-      in_string = c != '"';
-    } else if (c == '"') {
-      in_string = true;
+    if (c == '"') {
+      at = ClosingQuoteOf(text, at);
     } else if (c == '{' || c == '[') {
       if (++depth > kMaxJsonDepth)
         return absl::InvalidArgumentError(absl::StrCat("the body nests more than ", kMaxJsonDepth, " deep"));
@@ -62,10 +67,12 @@ const FieldDescriptor* FieldOfJsonKey(const google::protobuf::Descriptor& type, 
   return nullptr;
 }
 
-bool DecodeJsonBytes(std::string text, std::string* bytes) {
-  std::erase_if(text, [](char c) { return c == '\r' || c == '\n'; });
+bool DecodeJsonBytes(const std::string& text, std::string* bytes) {
   // Abseil would skip a space, which is more likely a damaged "+", and would take a dot for padding.
-  if (std::ranges::any_of(text, [](char c) { return c <= ' ' || c == '.'; })) return false;
+  // It skips line ends too, which are allowed.
+  for (const char refused : {' ', '\t', '\v', '\f', '.', '\0'}) {
+    if (text.find(refused) != std::string::npos) return false;
+  }
   return absl::Base64Unescape(text, bytes) || absl::WebSafeBase64Unescape(text, bytes);
 }
 

@@ -21,7 +21,7 @@ constexpr size_t kRecentBytes = 1 << 20;
 // A delivery costs one write for each watcher, however many changes it has. A large group therefore rests
 // between deliveries.
 constexpr size_t kFewestRestingWatchers = 100;
-constexpr absl::Duration kRestPerWatcher = absl::Microseconds(250);
+constexpr absl::Duration kRestPerWatcher = absl::Microseconds(100);
 constexpr absl::Duration kLongestRest = absl::Milliseconds(80);
 
 }  // namespace

@@ -127,7 +127,7 @@ TEST_F(WatchesTest, ALargeGroupGetsAFirstChangeAtOnceAndTheNextOnesAfterARest) {
   EXPECT_EQ(newcomer.known, Truth());
   EXPECT_THAT(sinks.back().known, ElementsAre(Key("a")));
 
-  loop_.Advance(absl::Milliseconds(25));
+  loop_.Advance(absl::Milliseconds(11));
   loop_.RunUntilIdle();
   for (const FakeWatchSink& sink : sinks) EXPECT_EQ(sink.known, Truth());
 
