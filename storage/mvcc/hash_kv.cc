@@ -13,9 +13,6 @@ namespace cairn::storage {
 
 namespace {
 
-// Each batch that is not in memory costs two changes of thread.
-constexpr size_t kHashedItems = 4 * kBatchItems;
-
 class HashKvRun : public ReadRun {
  public:
   HashKvRun(StoreImpl* store, const KeySpaces* keys, int64_t current, int64_t revision, int64_t compact)
@@ -88,7 +85,7 @@ class HashKvRun : public ReadRun {
     const std::optional<KeyVersion> at_compact = record->At(std::max<int64_t>(compact_, 0));
     if (at_compact.has_value()) next_version_ = std::max(next_version_, at_compact->position());
     const auto add = [&](const KeyVersion& version) {
-      if (items_.size() >= kHashedItems || item_bytes_ >= kBatchBytes) {
+      if (items_.size() >= kBatchItems || item_bytes_ >= kBatchBytes) {
         next_version_ = version.position();
         return false;
       }

@@ -12,17 +12,15 @@ namespace cairn::server {
 namespace {
 
 // Small lists of one service must not push out each other's group, so a group has all services.
-std::string KindOfParts(const ConsulView& view, std::string_view kind) {
-  return absl::StrCat(view.rebuilds, " ", kind.size(), " ", std::string(kind), view.filter.text());
+std::string KindOfParts(const ConsulView& view, std::string_view kind, bool filters) {
+  return absl::StrCat(view.rebuilds, " ", kind.size(), " ", std::string(kind),
+                      filters ? view.filter.text() : "");
 }
 
 }  // namespace
 
 EntryList::EntryList(const ConsulView& view, std::string_view kind, bool shows_node, bool filters)
-    : view_(view),
-      shows_node_(shows_node),
-      filters_(filters),
-      group_(view.parts.GroupOf(KindOfParts(view, kind))) {}
+    : view_(view), shows_node_(shows_node), filters_(filters), kind_(KindOfParts(view, kind, filters)) {}
 
 RenderedParts::Text EntryList::PartOf(const v1::Instance& instance, Render render) {
   static const auto* const kNothing = new RenderedParts::Text(std::make_shared<const std::string>());
@@ -41,6 +39,7 @@ RenderedParts::Text EntryList::PartOf(const v1::Instance& instance, Render rende
   for (const std::string* field :
        {&instance.namespace_(), &instance.service(), &instance.id(), &instance.address()})
     name_.append(*field).push_back('\0');
+  if (group_ == nullptr) group_ = view_.parts.GroupOf(kind_);
   if (RenderedParts::Text known = view_.parts.Find(*group_, name_, revisions)) return known;
   if (shows_node_)
     view_.registry.Visit(records, [this](const v1::Instance& record) { return view_.MayWrite(record); });

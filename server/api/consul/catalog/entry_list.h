@@ -35,7 +35,9 @@ class EntryList {
  private:
   const ConsulView& view_;
   const bool shows_node_, filters_;
-  const std::shared_ptr<RenderedParts::Group> group_;
+  const std::string kind_;
+  std::shared_ptr<RenderedParts::Group>
+      group_;         // set at the first part, so that an unused list pushes no group out
   std::string name_;  // kept for its memory
   std::vector<RenderedParts::Text> parts_;
 };
