@@ -41,7 +41,7 @@ def reference_members() -> contextlib.AbstractContextManager[Servers]:
 
 def send_all(servers: Servers, requests: list[Request]) -> None:
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        list(pool.map(lambda request: request.send(servers), requests))
+        list(pool.map(functools.partial(Request.send, servers=servers), requests))
 
 
 def values_in(text: str) -> list[tuple[str, str]]:

@@ -15,7 +15,11 @@ COMPARED_FIELDS = {"instances", "id", "address", "metadata", "items", "key", "va
 
 def instance(service: str, number: int, version: str = "1") -> dict[str, Any]:
     address = f"10.{number >> 16}.{number >> 8 & 255}.{number & 255}"
-    fields = {"ports": [{"number": 8080}], "tags": ["http", "v1"], "metadata": {"rack": f"r{number}", "v": version}}
+    fields: dict[str, Any] = {
+        "ports": [{"number": 8080}],
+        "tags": ["http", "v1"],
+        "metadata": {"rack": f"r{number}", "v": version},
+    }
     return {"service": service, "id": f"{service}-{number}", "address": address, **fields}
 
 
@@ -24,7 +28,7 @@ def register(servers: Servers, instances: list[dict[str, Any]]) -> None:
         post("/v1/registry/register", {"instances": instances[at : at + 500]}).send(servers)
 
 
-def publication(name: str, numbers: Iterable[int], value: str = "1", **edit: object) -> Request:
+def publication(name: str, numbers: Iterable[int], value: str = "1", **edit: Any) -> Request:
     items = [
         {"key": f"pool{one // 50}.setting{one}", "value": f"postgres://db-{one}.internal/{value}"} for one in numbers
     ]
@@ -66,8 +70,8 @@ def spring_after_write(servers: Servers) -> float:
 def prepare_publishing(servers: Servers, is_large: bool) -> list[Case]:
     size = 5000 if is_large else 10
     plain, checked, compared = (f"shop/{size}/{name}" for name in ("plain", "checked", "compared"))
-    for name, edit in ((plain, {}), (checked, {"schema": SCHEMA}), (compared, {})):
-        publication(name, range(size), "1", **edit).send(servers)
+    for name in (plain, checked, compared):
+        publication(name, range(size), schema=SCHEMA if name == checked else "").send(servers)
     publication(compared, [7], "2").send(servers)
     register(servers, [instance("web", number) for number in range(size)])
     change = post("/v1/registry/register", {"instances": [instance("web", 7, "COUNT")]})

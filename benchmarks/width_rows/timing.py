@@ -22,7 +22,8 @@ function request()
   local method, path, body, headers = unpack(requests[sent %% #requests + 1])
   local count = string.format("%%d", first + sent)
   sent = sent + 1
-  return wrk.format(method, (path:gsub("COUNT", count)), headers, body ~= "" and (body:gsub("COUNT", count):gsub("TURN", sent %% 100)) or nil)
+  body = body:gsub("COUNT", count):gsub("TURN", sent %% 100)
+  return wrk.format(method, (path:gsub("COUNT", count)), headers, body ~= "" and body or nil)
 end
 """
 
