@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "boost/asio/write.hpp"
+#include "common/check.h"
 #include "common/compression.h"
 #include "gtest/gtest.h"
 #include "proto/cairn/v1/registry.pb.h"

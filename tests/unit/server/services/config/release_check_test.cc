@@ -74,7 +74,7 @@ std::string RandomSchemaText(std::minstd_rand& random, int depth) {
 TEST_F(ReleaseCheckTest, TrustInTheAcceptedReleaseNeverChangesTheVerdictOfAnEdit) {
   const std::vector<std::string> values = {"1", "2", "3", R"("x")", "null", "{}", ""};
   int refused = 0;
-  for (uint32_t seed = 1; seed <= 1500; ++seed) {
+  for (uint64_t seed = 1; seed <= 1500; ++seed) {
     std::minstd_rand random(seed * 7919);
     const std::string schema = RandomSchemaText(random, 3);
     ReleaseToCheck release{.schema = schema, .items = {}, .accepted = {}};

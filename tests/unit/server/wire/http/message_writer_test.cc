@@ -89,7 +89,7 @@ void FillRandomly(Message& message, std::minstd_rand& random, int depth) {
 
 void ExpectAsPrinted(const google::protobuf::FileDescriptor& file, JsonForm form) {
   for (int i = 0; i < file.message_type_count(); ++i) {
-    for (uint32_t seed = 1; seed <= 4; ++seed) {
+    for (uint64_t seed = 1; seed <= 4; ++seed) {
       std::minstd_rand random(seed * 7919);
       const std::unique_ptr<Message> message(
           google::protobuf::MessageFactory::generated_factory()->GetPrototype(file.message_type(i))->New());
@@ -133,7 +133,7 @@ TEST(MessageWriterTest, JoinedMessagesAreMerged) {
 }
 
 TEST(MessageWriterTest, ACutMessageIsRefusedIfProtobufRefusesIt) {
-  for (uint32_t seed = 1; seed <= 5; ++seed) {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
     std::minstd_rand random(seed * 7919);
     v1::DiscoverResponse message;
     FillRandomly(message, random, 0);
