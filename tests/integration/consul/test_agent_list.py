@@ -238,7 +238,14 @@ def test_a_list_that_cannot_be_used_costs_no_service(cli, cluster):
     with ConsulAgent(cli, cluster.endpoints, address=host.address) as agent:
         agent.api.register("first")
         # The new file cannot be made, as on a full disk.
-        (blocked := agent.list_file.with_name("consul.services.new")).mkdir()
+        blocked = agent.list_file.with_name("consul.services.new")
+
+        def takes_the_name():
+            with contextlib.suppress(FileExistsError):
+                blocked.mkdir()
+            return blocked.is_dir()
+
+        eventually(takes_the_name, True)  # The agent's own write may be under way.
         agent.api.register("second")
         assert "only in memory" in agent.log() and not agent.list_file.exists()
         blocked.rmdir()
