@@ -380,6 +380,7 @@ void Catalog::Index(CatalogService& service, const InstanceChanged& change) {
 void Catalog::NoteChange(CatalogService& service, Revision revision) {
   service.encoded.clear();
   service.mod_revision.reset();
+  std::string().swap(service.search_text);
   by_change_.erase({service.changed, &service});
   by_change_.emplace(revision, &service);
   service.changed = revision;

@@ -108,6 +108,7 @@ struct CatalogService {
   // Made when asked for; until the next change.
   absl::flat_hash_map<std::string, Encoded> encoded;  // by key of the selector
   mutable std::optional<storage::Revision> mod_revision;
+  mutable std::string search_text;  // see instance_search.cc
 };
 
 class Catalog {

@@ -4,17 +4,19 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
-#include "common/search.h"
 
 namespace cairn::server {
 namespace {
@@ -43,6 +45,24 @@ Trouble TroubleOf(const v1::Instance& instance) {
   }
 }
 
+// One line for each instance, in their order: the id, a tab, and the address with the first port, all in
+// lower case. A search reads this text instead of the instances, which lie all over the memory.
+std::string_view SearchTextOf(const CatalogService& service) {
+  std::string& text = service.search_text;
+  if (!text.empty()) return text;
+  for (const auto& [id, stored] : service.instances) {
+    const v1::Instance& instance = stored->shown;
+    const size_t begin = text.size();
+    const bool has_brackets = !instance.ports().empty() && absl::StrContains(instance.address(), ':');
+    absl::StrAppend(&text, id, "\t", has_brackets ? "[" : "", instance.address(), has_brackets ? "]" : "");
+    if (!instance.ports().empty()) absl::StrAppend(&text, ":", instance.ports(0).number());
+    std::replace(text.begin() + static_cast<ptrdiff_t>(begin), text.end(), '\n', '\t');
+    text += '\n';
+  }
+  absl::AsciiStrToLower(&text);
+  return text;
+}
+
 class InstanceConditions {
  public:
   explicit InstanceConditions(const v1::ListInstancesRequest& request)
@@ -50,37 +70,36 @@ class InstanceConditions {
         selector_(request.selector()),
         address_(request.address()),
         is_empty_(request.id().empty() && request.address().empty() && request.search().empty() &&
-                  request.selector().ByteSizeLong() == 0) {}
+                  request.selector().ByteSizeLong() == 0) {
+    for (const std::string& text : request.search()) texts_.push_back(absl::AsciiStrToLower(text));
+  }
 
   bool empty() const { return is_empty_; }
-  bool AreMetBy(const v1::Instance& instance) {
-    if (!request_.id().empty() && instance.id() != request_.id()) return false;
-    if (!address_.Matches(instance.address()) || !selector_.Matches(instance)) return false;
-    if (request_.search().empty()) return true;
-    return std::ranges::all_of(request_.search(), [&](const std::string& text) {
-      if (ContainsIgnoringCase(instance.id(), text) || ContainsIgnoringCase(instance.address(), text))
-        return true;
-      // Only such a text can reach beyond the address, and most searches need no look at the ports.
-      if (text.find_first_of("[]:") == std::string::npos && !std::ranges::all_of(text, absl::ascii_isdigit))
-        return false;
-      WriteTarget(instance);
-      return ContainsIgnoringCase(target_, text);
-    });
+
+  void VisitMatches(const CatalogService& service, absl::FunctionRef<void(const v1::Instance&)> visit) const {
+    std::string_view lines = texts_.empty() ? "" : SearchTextOf(service);
+    if (!HasAllTexts(lines)) return;
+    for (const auto& [id, instance] : service.instances) {
+      const std::string_view line = lines.substr(0, lines.find('\n') + 1);
+      lines.remove_prefix(line.size());
+      if (HasAllTexts(line) && (request_.id().empty() || id == request_.id()) &&
+          address_.Matches(instance->shown.address()) && selector_.Matches(instance->shown))
+        visit(instance->shown);
+    }
   }
 
  private:
-  void WriteTarget(const v1::Instance& instance) {
-    const bool has_brackets = !instance.ports().empty() && absl::StrContains(instance.address(), ':');
-    target_.clear();
-    absl::StrAppend(&target_, has_brackets ? "[" : "", instance.address(), has_brackets ? "]" : "");
-    if (!instance.ports().empty()) absl::StrAppend(&target_, ":", instance.ports(0).number());
+  bool HasAllTexts(std::string_view lines) const {
+    return std::ranges::all_of(texts_, [lines](const std::string& text) {
+      return memmem(lines.data(), lines.size(), text.data(), text.size()) != nullptr;
+    });
   }
 
   const v1::ListInstancesRequest& request_;
   const InstanceSelector selector_;
   const AddressMatcher address_;
   const bool is_empty_;
-  std::string target_;  // reused, to save an allocation for each instance
+  std::vector<std::string> texts_;  // in lower case
 };
 
 std::vector<const CatalogService*> SearchedServices(const Catalog& catalog, const Visible& visible,
@@ -152,7 +171,7 @@ absl::Status CheckInstanceSearch(const v1::ListInstancesRequest& request) {
 v1::ListInstancesResponse SearchInstances(const Catalog& catalog, const Visible& visible,
                                           const v1::ListInstancesRequest& request) {
   v1::ListInstancesResponse response;
-  InstanceConditions conditions(request);
+  const InstanceConditions conditions(request);
   std::array<std::vector<const v1::Instance*>, static_cast<size_t>(Trouble::kNone) + 1> by_trouble;
   const std::vector<const v1::Instance*>& passing = by_trouble.back();
   // of each kind of healthy instances
@@ -165,11 +184,10 @@ v1::ListInstancesResponse SearchInstances(const Catalog& catalog, const Visible&
       if (trouble < Trouble::kWarning || listed.size() < needed) listed.push_back(&instance);
     };
     if (!conditions.empty()) {
-      for (const auto& [id, instance] : service->instances) {
-        if (!conditions.AreMetBy(instance->shown)) continue;
+      conditions.VisitMatches(*service, [&](const v1::Instance& instance) {
         ++total;
-        add(instance->shown, TroubleOf(instance->shown));
-      }
+        add(instance, TroubleOf(instance));
+      });
       continue;
     }
     // Once the page has enough instances that pass, the others need only be counted.

@@ -55,6 +55,19 @@ def test_the_pages_of_a_search_have_each_match_once_and_the_worst_first(registry
         assert listed == [row[2] for row in (unhealthy if only_unhealthy else matches)]
 
 
+def test_a_search_reads_ids_and_targets_and_sees_each_change(registry):
+    def found(*texts):
+        return [each.id for each in registry.ListInstances(service="moving", search=texts).instances]
+
+    register(registry, instance("moving", "One", "FD00::1", ports=[{"number": 80}]), instance("moving", "two"))
+    assert (found("[fd00::1]:80"), found("oNE", ":80"), found("0.0.1")) == (["One"], ["One"], ["two"])
+    assert found("one", "two") == found("two10") == found("80two") == []
+    register(registry, instance("moving", "a", "10.0.0.9"), instance("moving", "two", "10.0.0.9"))
+    assert (found("0.0.1"), found("0.0.9")) == ([], ["a", "two"])
+    registry.Deregister(instances=[{"service": "moving", "id": "a"}])
+    assert found("0.0.9") == ["two"]
+
+
 def test_an_address_finds_its_host_in_all_namespaces_and_no_longer_address(registry, cairn):
     two_ports = [{"name": "admin", "number": 1}, {"name": "sql", "number": 5432}]
     register(
