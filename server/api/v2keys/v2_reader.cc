@@ -42,8 +42,22 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
            absl::AnyInvocable<void(V2ReadResult)> done)
       : kernel_(kernel), caller_(caller), path_(path), recursive_(recursive), done_(std::move(done)) {}
 
-  // Both reads start in one turn, and so see one revision.
+  // Most reads are of a key without a lease, which has no TTL and so needs no other record.
   void Start() {
+    if (path_ == "/") return ReadWithRecords();
+    answer_.revision = kernel_.store_status().revision().value();
+    kernel_.Range(caller_, LocalRange(path_, answer_.revision),
+                  [self = shared_from_this()](const storage::Result& result) {
+                    self->file_ = ParseRange(result);
+                    const auto& found = self->file_.kvs();
+                    !found.empty() && found[0].lease() == 0 ? self->AnswerWithFile()
+                                                            : self->ReadWithRecords();
+                  });
+  }
+
+ private:
+  // Both reads start in one turn, and so see one revision.
+  void ReadWithRecords() {
     answer_.revision = kernel_.store_status().revision().value();
     ++end_.back();
     constexpr auto kSystem = storage::Space::kSystem;
@@ -65,7 +79,6 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
     });
   }
 
- private:
   void OnRecord(std::string_view key, const storage::TableValue& value) {
     const bool is_mark = key.starts_with(storage::V2DirectoryKey(""));
     const std::string_view path = key.substr(storage::V2DirectoryKey("").size());
@@ -80,7 +93,10 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
     if (error != ClientError::kOk) answer_.error = error;
     if (++started_ < 2) return;
     if (answer_.error != ClientError::kOk) return done_(std::move(answer_));
-    if (path_ == "/" || file_.kvs().empty()) return ReadKeys();
+    path_ == "/" || file_.kvs().empty() ? ReadKeys() : AnswerWithFile();
+  }
+
+  void AnswerWithFile() {
     const std::optional<internal::V2Mark> ttl = ttl_ ? std::optional(ParseV2Mark(*ttl_)) : std::nullopt;
     internal::V2Node node;
     FillNodeOfKey(file_.kvs(0), ttl ? &*ttl : nullptr, &node);
