@@ -1,7 +1,7 @@
 """Runs one program for each library, side by side. Each reads a command a line and answers in JSON.
 
 register(service, key, check_port), registered(), drain()   one instance with the id `key` and a TTL of 3 s
-watch(service), instances(), pick(zone)                     one watch of all instances; pick makes 4,000 picks
+watch(service, cached), instances(), pick(zone, avoid)      one watch of all instances; pick makes 4,000 picks
 watch_with_new_client(service)
 crowd(service, key, count, ttl, return_within)              so many clients, each with one instance and one watch
 crowd_lists()                                               the shortest list of the crowd, and how many are stale

@@ -6,9 +6,11 @@ Python runs with the newest grpcio of PyPI.
 import collections
 import contextlib
 import json
+import random
 import re
 import signal
 import subprocess
+import time
 
 import logins
 import pytest
@@ -38,7 +40,7 @@ from projects import (
     run,
 )
 
-CRITICAL = 4
+PASSING, CRITICAL = 2, 4
 SILENT, APPLIED, REJECTED = range(3)
 ALL = dict.fromkeys(NAMES, True)
 
@@ -477,6 +479,101 @@ def test_picks_follow_zone_and_weight(one, start):
     register(caller, "picked", "z", state="INSTANCE_STATE_CRITICAL")
     drivers.expect("instances", ids=["heavy", "light", "south", "z"])
     expect("north", light=1400, south=2600)
+
+
+def shares_of(instances, zone, avoid):
+    """The rule of the manual, written for clarity."""
+    usable = [each for each in instances if each["state"] == PASSING and each["id"] not in avoid]
+    best = min((not each["weight"], each["priority"]) for each in usable)
+    usable = [each for each in usable if (not each["weight"], each["priority"]) == best]
+    inside = [each for each in usable if zone and each["zone"] == zone]
+    sides = [(usable, 1)]
+    if 0 < len(inside) < len(usable):
+        whole = sum(each["weight"] for each in instances if (each["zone"], each["priority"]) == (zone, best[1]))
+        stays = min(1, 1.4 * sum(each["weight"] for each in inside) / whole) if whole else 1
+        sides = [(inside, stays), ([each for each in usable if each not in inside], 1 - stays)]
+    return {
+        each["id"]: share * (each["weight"] or 1) / sum(one["weight"] or 1 for one in side)
+        for side, share in sides
+        for each in side
+        if share
+    }
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_picks_follow_the_rule_while_a_random_service_changes(one, start, seed):
+    chance, service, drivers, instances = random.Random(seed), f"random-{seed}", start(one), {}
+    drivers("watch", service=service)
+    for step in range(8):
+        for key in chance.sample(sorted(instances), min(len(instances), 3)):
+            one.caller().Registry.Deregister(instances=[{"service": service, "id": instances.pop(key)["id"]}])
+        # The last one is new and healthy, so the ids show that a library has all changes.
+        for key in [*chance.sample("abcdefghijkl", 4), f"f{step}"]:
+            fields = {"zone": chance.choice(["", "x", "y"]), "weight": chance.choice([0, 2, 2, 4, 30])}
+            fields |= {"priority": chance.choice([0, 0, 0, 1]), "state": chance.choice([PASSING, PASSING, CRITICAL])}
+            fields["state"] = PASSING if len(key) > 1 else fields["state"]
+            register(one.caller(), service, key, **fields)
+            instances[key] = {"id": key, **fields}
+        drivers.expect("instances", ids=sorted(instances))
+        for zone in ("", "x", "y"):
+            avoid = chance.choices([*sorted(instances.keys() - {f"f{step}"}), "unknown"], k=chance.choice([0, 2, 9]))
+            wanted = {key: 4000 * share for key, share in shares_of(instances.values(), zone, avoid).items()}
+            for library, picks in drivers("pick", zone=zone, avoid=avoid).items():
+                assert set(picks) <= set(wanted), (library, instances, zone, avoid)
+                counts = {key: picks.count(key) for key in wanted}
+                assert counts == pytest.approx(wanted, abs=250), (library, instances, zone, avoid)
+                if library != "go" and not zone:
+                    assert counts == pytest.approx(wanted, abs=5), f"{library} takes turns"
+
+
+@pytest.mark.parametrize("ending", ["close", "kill"])
+def test_a_cache_file_has_a_whole_list_and_after_a_close_the_last_one(server, start, tmp_path, ending):
+    def change(*numbers):
+        instances = [{"service": "large", "id": f"i{number:04}", "address": "10.0.0.1"} for number in numbers]
+        cluster.caller().Registry.Register(instances=instances)
+
+    with AuthCluster(server) as cluster:
+        for first in range(0, 2000, 500):
+            change(*range(first, first + 500))
+        drivers = start(cluster)
+        drivers("watch", service="large", cached=True)
+        files = ["node.cache.list", "python.cache.list", "go.cache/service-*"]
+        wait_until(lambda: all(any(tmp_path.glob(name)) for name in files), PATIENCE, "the first files")
+        for number in range(2000, 2020):
+            change(number)
+        ids = [f"i{number:04}" for number in range(2020)]
+        drivers.expect("instances", ids=ids)
+        getattr(drivers, ending)()
+        cluster.members[0].kill()
+        drivers = start(cluster, seconds=1)
+        drivers.ask("watch", service="large", cached=True)
+        for library, found in drivers("instances").items():
+            assert found["ids"] == (ids if ending == "close" else ids[: max(2000, len(found["ids"]))]), library
+
+
+def test_a_release_is_in_the_cache_file_before_it_is_reported(one, commands, tmp_path):
+    slow_syncs = ["strace", "-Df", "--seccomp-bpf", "-o/dev/null", "-etrace=fsync", "-einject=fsync:delay_enter=500000"]
+    slowed = {library: [*slow_syncs, *command] for library, command in commands.items()}
+    drivers = Drivers(slowed, tmp_path, {"CAIRN_ENDPOINTS": ",".join(one.endpoints)}, PATIENCE, "")
+    files = {"go": "go.cache/config-*", "node": "node.cache", "python": "python.cache"}
+
+    def have_reported(release):
+        clients = one.caller().Config.ListConfigClients(namespace="acme/prod/stored").clients
+        done = [each.client_id for each in clients if (each.release, each.state) == (release, APPLIED)]
+        for library in done:
+            assert f"value-{release}".encode() in next(tmp_path.glob(files[library])).read_bytes(), library
+        return len(done) == len(NAMES)
+
+    try:
+        publish(one.caller(), "acme/prod/stored", {"key": "value-1"})
+        drivers("follow", namespace="acme/prod/stored")
+        publish(one.caller(), "acme/prod/stored", {"key": "value-2"})
+        deadline = time.monotonic() + PATIENCE
+        while not have_reported(2):
+            assert time.monotonic() < deadline
+            time.sleep(0.02)
+    finally:
+        drivers.kill()
 
 
 @pytest.mark.parametrize(("name", "shown"), [("", "shop"), ("given", "given")])

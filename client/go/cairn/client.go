@@ -41,6 +41,7 @@ type Client struct {
 	isAway              atomic.Bool                   // returnToFirst runs
 	returned            atomic.Pointer[chan struct{}] // is closed and replaced when the client returns to its first member
 	registrations       sync.Map                      // the keys are the open *Registration values
+	copies              sync.Map                      // the keys are the *listCopy values of open watches
 	verdicts            sync.Map                      // maps a *Watch to the channel of expectVerdict
 	life                context.Context               // ends with Close
 	end                 context.CancelFunc
@@ -117,6 +118,10 @@ func (c *Client) Close() (err error) {
 	})
 	farewells.Wait()
 	c.end()
+	c.copies.Range(func(list, _ any) bool {
+		list.(*listCopy).flush()
+		return true
+	})
 	for _, m := range c.members {
 		m.close()
 	}

@@ -1,6 +1,7 @@
 package cairn
 
 import (
+	"bufio"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -53,13 +54,17 @@ func (l localCopy) save(message proto.Message) {
 	if err == nil {
 		err = replaceFile(l.path, content)
 	}
+	l.reportWrite(err)
+}
+
+func (l localCopy) reportWrite(err error) {
 	if err != nil {
 		l.onError(fmt.Errorf("cannot write the local copy %s: %w", l.path, err))
 	}
 }
 
 // replaceFile writes a file that only its owner can read, because a configuration may hold secrets.
-func replaceFile(path string, content []byte) error {
+func replaceFile(path string, parts ...[]byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -69,7 +74,11 @@ func replaceFile(path string, content []byte) error {
 	}
 	defer os.Remove(file.Name())
 	defer file.Close()
-	if _, err := file.Write(content); err != nil {
+	buffer := bufio.NewWriterSize(file, 64<<10)
+	for _, part := range parts {
+		_, _ = buffer.Write(part) // Flush returns the error.
+	}
+	if err := buffer.Flush(); err != nil {
 		return err
 	}
 	if err := file.Sync(); err != nil {

@@ -122,8 +122,10 @@ func (r *serviceResolver) run(ctx context.Context) {
 func (r *serviceResolver) update(service *Service) {
 	state := resolver.State{ServiceConfig: r.config}
 	hasPort := func(instance *Instance) bool { return HostPort(instance, r.port) != "" }
-	for _, instance := range preferred(service.Instances, hasPort) {
-		state.Addresses = append(state.Addresses, resolver.Address{Addr: HostPort(instance, r.port)})
+	if ranks := ranked(service.Instances, hasPort); len(ranks) > 0 {
+		for _, instance := range ranks[0] {
+			state.Addresses = append(state.Addresses, resolver.Address{Addr: HostPort(instance, r.port)})
+		}
 	}
 	// gRPC refuses an empty list, but still drops the old addresses.
 	if err := r.conn.UpdateState(state); err != nil && len(state.Addresses) == 0 {

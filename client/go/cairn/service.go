@@ -3,6 +3,7 @@ package cairn
 import (
 	"context"
 	"sort"
+	"sync/atomic"
 
 	api "cairn.dev/api/v1"
 )
@@ -29,6 +30,8 @@ func (q Query) selector() *api.Selector {
 type Service struct {
 	Instances []*Instance // ordered by id
 	Cached    bool        // the list is the local copy
+
+	picker atomic.Value // is made by the first pick
 }
 
 // Pick returns a healthy instance of the best priority, at random by weight, or ErrNoInstance.
@@ -37,32 +40,15 @@ func (s *Service) Pick(avoidIDs ...string) (*Instance, error) { return s.PickFro
 
 // PickFrom is Pick for a caller in a zone. Picks stay there until less than 5/7 of the zone's weight is usable.
 func (s *Service) PickFrom(zone string, avoidIDs ...string) (*Instance, error) {
-	candidates := preferred(s.Instances, func(instance *Instance) bool {
-		for _, id := range avoidIDs {
-			if id == instance.Id {
-				return false
-			}
-		}
-		return true
-	})
-	if len(candidates) == 0 {
-		return nil, ErrNoInstance
+	prepared, _ := s.picker.Load().(*picker)
+	if !prepared.isOf(s.Instances) {
+		prepared = newPicker(s.Instances)
+		s.picker.Store(prepared)
 	}
-	if zone != "" {
-		candidates = preferZone(candidates, s.Instances, zone)
+	if instance := prepared.pick(zone, avoidIDs); instance != nil {
+		return instance, nil
 	}
-	var total int64
-	for _, instance := range candidates {
-		total += weightOf(instance)
-	}
-	if total == 0 {
-		return candidates[random()%uint64(len(candidates))], nil
-	}
-	for i, point := 0, int64(random()%uint64(total)); ; i++ {
-		if point -= weightOf(candidates[i]); point < 0 {
-			return candidates[i], nil
-		}
-	}
+	return nil, ErrNoInstance
 }
 
 // Discover reads the current instances. It needs a quorum. An unknown service has no instances.
@@ -84,20 +70,21 @@ func (c *Client) Discover(ctx context.Context, query Query) (*Service, error) {
 func (c *Client) WatchService(ctx context.Context, query Query) (*Watch[*Service], error) {
 	s := &serviceSource{
 		watch: newWatch[*Service](),
-		copy:  c.localCopy("service", query),
+		copy:  &listCopy{localCopy: c.localCopy("service", query)},
 		request: &api.WatchRequest{
 			Namespace: query.Namespace, Service: query.Service, Selector: query.selector(),
 		},
 	}
+	s.watch.copy = s.copy
 	return s.watch.start(ctx, c, "service "+query.Service, s)
 }
 
 // serviceSource builds lists from the responses of Registry.Watch.
 type serviceSource struct {
 	watch     *Watch[*Service]
-	copy      localCopy
+	copy      *listCopy
 	request   *api.WatchRequest
-	instances map[string]*Instance
+	instances []*Instance // ordered by id
 }
 
 func (s *serviceSource) open(ctx context.Context, m *member, clientName string) (func(func()) error, error) {
@@ -114,14 +101,10 @@ func (s *serviceSource) receive(stream api.Registry_WatchClient, arrived func())
 		}
 		if response.FullState && isFirstPart {
 			// If the stream breaks before the last part, the next stream must send the full state again.
-			s.instances, s.request.AfterRevision = map[string]*Instance{}, 0
+			s.instances, s.request.AfterRevision = nil, 0
 		}
 		for _, change := range response.Changes {
-			if change.Removed {
-				delete(s.instances, change.Instance.GetId())
-			} else {
-				s.instances[change.Instance.GetId()] = change.Instance
-			}
+			s.apply(change)
 		}
 		if response.FullState && !response.FullStateEnd {
 			continue
@@ -135,14 +118,27 @@ func (s *serviceSource) receive(stream api.Registry_WatchClient, arrived func())
 	}
 }
 
-func (s *serviceSource) publish() {
-	list := make([]*Instance, 0, len(s.instances))
-	for _, instance := range s.instances {
-		list = append(list, instance)
+func (s *serviceSource) apply(change *api.InstanceChange) {
+	id := change.Instance.GetId()
+	place := sort.Search(len(s.instances), func(i int) bool { return s.instances[i].GetId() >= id })
+	isKnown := place < len(s.instances) && s.instances[place].GetId() == id
+	switch {
+	case change.Removed && isKnown:
+		s.instances = append(s.instances[:place], s.instances[place+1:]...)
+	case isKnown:
+		s.instances[place] = change.Instance
+	case !change.Removed:
+		s.instances = append(s.instances, nil)
+		copy(s.instances[place+1:], s.instances[place:])
+		s.instances[place] = change.Instance
 	}
-	sort.Slice(list, func(a, b int) bool { return list[a].Id < list[b].Id })
+}
+
+// publish gives the list to the copy first, so that Close writes each list that the program has seen.
+func (s *serviceSource) publish() {
+	list := append([]*Instance{}, s.instances...)
+	s.copy.saveSoon(list)
 	s.watch.set(&Service{Instances: list})
-	s.copy.save(&api.DiscoverResponse{Instances: list})
 }
 
 func (s *serviceSource) useLocalCopy() {

@@ -26,7 +26,8 @@ type Watch[T any] struct {
 
 	keepsUnknown atomic.Bool // the value is a release that the cluster has never heard of
 
-	farewell func() // may be nil
+	farewell func()    // may be nil
+	copy     *listCopy // nil for a configuration, which is saved at once
 
 	client *Client
 	stop   context.CancelFunc
@@ -138,6 +139,9 @@ func (w *Watch[T]) setIfEmpty(value T) {
 func (w *Watch[T]) start(ctx context.Context, c *Client, name string, from source) (*Watch[T], error) {
 	life, stop := context.WithCancel(c.life)
 	w.client, w.stop = c, stop
+	if w.copy != nil {
+		c.copies.Store(w.copy, nil)
+	}
 	go func() {
 		defer stop()
 		err := w.runUntilClosed(life, c, name, from)
@@ -145,6 +149,10 @@ func (w *Watch[T]) start(ctx context.Context, c *Client, name string, from sourc
 			w.err = err
 		}
 		c.verdicts.Delete(w)
+		if w.copy != nil {
+			w.copy.flush()
+			c.copies.Delete(w.copy)
+		}
 		close(w.done)
 	}()
 

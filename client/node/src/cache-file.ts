@@ -25,6 +25,8 @@ async function syncDirectory(path: string): Promise<void> {
 export class CacheFile<T> {
   readonly #writes = new Queue();
   #unsaved: T | undefined;
+  #isResting = false;
+  #pauseMs = 0;
 
   /** `subject` says what is watched, so that the copy of something else is refused. */
   constructor(
@@ -44,10 +46,22 @@ export class CacheFile<T> {
     }
   }
 
-  /** Writes in the background. Values that arrive during a write share the next write. */
-  save(value: T): void {
+  save(value: T): Promise<void> {
     this.#unsaved = value;
-    void this.flush();
+    return this.flush();
+  }
+
+  /** Writes in the background, and then rests. Values that arrive meanwhile share the next write. */
+  saveSoon(value: T, pauseMs: number): void {
+    this.#unsaved = value;
+    this.#pauseMs = pauseMs;
+    if (this.#isResting) return;
+    this.#isResting = true;
+    const wake = () => {
+      this.#isResting = false;
+      if (this.#unsaved !== undefined) this.saveSoon(this.#unsaved, this.#pauseMs);
+    };
+    void this.flush().then(() => setTimeout(wake, pauseMs).unref());
   }
 
   flush(): Promise<void> {

@@ -59,6 +59,9 @@ export class ConfigFollower extends Follower<TypedConfig> {
   /** Why the program is unhealthy. */
   #ailment: string | undefined;
   #reporting: Promise<void> = Promise.resolve();
+  /** About the last accepted configuration. It becomes the report when that is in the cache file. */
+  #verdict: Report | undefined;
+  #keeping: Promise<void> = Promise.resolve();
   #reportNumber = 0;
   #hasHadSecrets = false;
   readonly #runId = randomUUID();
@@ -95,6 +98,7 @@ export class ConfigFollower extends Follower<TypedConfig> {
 
   /** Ends the watch, and tells the cluster so. A rollout then does not count the program as lost. */
   override async close(): Promise<void> {
+    await this.#keeping;
     // A service often exits because it has rejected a release, and the rollout's guard must still learn of it.
     if (this.#report?.rejected && this.connected) await waitAtMost(this.#cluster.timeoutMs, this.#reporting);
     this.#farewell ??= this.#sayClosing();
@@ -164,8 +168,13 @@ export class ConfigFollower extends Follower<TypedConfig> {
   }
 
   /** @internal */
-  protected override toCache(config: TypedConfig): ConfigData {
-    return dataOf(config);
+  protected keep(config: TypedConfig): Promise<void> {
+    // A rollout goes on after the report, so a restart during an outage must find that release in the file.
+    this.#keeping = Promise.resolve(this.cache?.save(dataOf(config))).then(() => {
+      this.#report = this.#verdict;
+      this.#sendReport();
+    });
+    return this.#keeping;
   }
 
   /** @internal */
@@ -187,14 +196,14 @@ export class ConfigFollower extends Follower<TypedConfig> {
       report.rejected = true;
       const reason = withoutSecrets(messageOf(error), config);
       report.reason = plainLine(reason);
-      // A reason can quote any part of a secret, which no search finds.
-      throw new Error(this.#hasHadSecrets ? WITHHELD : reason);
-    } finally {
       if (fromCluster) {
         this.#report = report;
         this.#sendReport();
       }
+      // A reason can quote any part of a secret, which no search finds.
+      throw new Error(this.#hasHadSecrets ? WITHHELD : reason);
     }
+    this.#verdict = report;
   }
 
   #sendReport(): void {

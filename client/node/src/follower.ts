@@ -10,7 +10,8 @@ const PAUSE_AFTER_REFUSAL_MS = 2000;
 export abstract class Follower<T> implements AsyncIterable<T> {
   readonly #cluster: Cluster;
   readonly #subject: string;
-  readonly #cache: CacheFile<unknown> | undefined;
+  /** @internal */
+  protected readonly cache: CacheFile<unknown> | undefined;
   readonly #stop = new AbortController();
   readonly #changes = new Notifier();
   /** States are accepted one at a time. */
@@ -29,7 +30,7 @@ export abstract class Follower<T> implements AsyncIterable<T> {
   constructor(cluster: Cluster, subject: string, cacheFile: string | undefined) {
     this.#cluster = cluster;
     this.#subject = subject;
-    this.#cache = cacheFile ? new CacheFile(cacheFile, subject, (error) => cluster.warn(error)) : undefined;
+    this.cache = cacheFile ? new CacheFile(cacheFile, subject, (error) => cluster.warn(error)) : undefined;
   }
 
   /** False while no member with a leader keeps the state up to date. */
@@ -61,7 +62,7 @@ export abstract class Follower<T> implements AsyncIterable<T> {
   /** Ends the watch and its loops. The last state stays readable. */
   async close(): Promise<void> {
     this.#end();
-    await this.#cache?.flush();
+    await this.cache?.flush();
   }
 
   /** @internal */
@@ -75,7 +76,7 @@ export abstract class Follower<T> implements AsyncIterable<T> {
     await waitAtMost(this.#cluster.timeoutMs, this.#changes.wait());
     await this.#accepting.run(async () => {
       if (this.#value !== undefined || this.signal.aborted) return;
-      const cached = await this.#cache?.load();
+      const cached = await this.cache?.load();
       if (cached) await this.#adopt(this.fromCache(cached), false);
     });
     if (this.signal.aborted) throw this.#refusal ?? closedError();
@@ -90,10 +91,8 @@ export abstract class Follower<T> implements AsyncIterable<T> {
   /** @internal Describes the stream. Its `take` passes each complete state to `offer`. */
   protected abstract watch(): Omit<Watch<unknown>, "lost" | "lacksState">;
 
-  /** @internal Returns what the cache file stores for a state. */
-  protected toCache(value: T): unknown {
-    return value;
-  }
+  /** @internal Saves a state that has come from the cluster and was accepted. */
+  protected abstract keep(value: T): Promise<void>;
 
   /** @internal */
   protected fromCache(stored: unknown): T {
@@ -119,7 +118,7 @@ export abstract class Follower<T> implements AsyncIterable<T> {
   }
 
   async #hasState(counts: (state: T) => boolean): Promise<boolean> {
-    const stored = this.#value === undefined ? await this.#cache?.load() : undefined;
+    const stored = this.#value === undefined ? await this.cache?.load() : undefined;
     if (stored && counts(this.fromCache(stored))) await this.#adopt(this.fromCache(stored), false);
     return this.#value !== undefined && counts(this.#value);
   }
@@ -155,7 +154,7 @@ export abstract class Follower<T> implements AsyncIterable<T> {
     try {
       await this.accept(value, fromCluster);
       this.#value = value;
-      if (fromCluster) this.#cache?.save(this.toCache(value));
+      if (fromCluster) await this.keep(value);
     } catch (error) {
       this.#obstacle = new CairnError(status.FAILED_PRECONDITION, `apply has thrown: ${messageOf(error)}`);
     }

@@ -4,7 +4,12 @@ import { CairnError } from "./errors.js";
 import { Follower } from "./follower.js";
 import { type Instance, instanceOf, queryOf, type Selector } from "./instance.js";
 import { Picker, type PickOptions } from "./picker.js";
+import { firstWhere } from "./search.js";
 import { api, type WatchResponse } from "./wire.js";
+
+/** The file rests after each write, and a long list longer. Writing then takes a small share of the CPU. */
+const LEAST_PAUSE_MS = 500;
+const PAUSE_PER_INSTANCE_MS = 0.5;
 
 export interface WatchOptions extends Selector {
   /** A file that keeps the instances, for a start while the cluster is away. Each watch needs its own. */
@@ -42,10 +47,16 @@ export class Service extends Follower<readonly Instance[]> {
   }
 
   /** @internal */
+  protected async keep(instances: readonly Instance[]): Promise<void> {
+    this.cache?.saveSoon(instances, Math.max(LEAST_PAUSE_MS, PAUSE_PER_INSTANCE_MS * instances.length));
+  }
+
+  /** @internal */
   protected watch() {
-    let known = new Map<string, Instance>();
+    /** Ordered by id. */
+    let known: Instance[] = [];
     /** The parts of a full state that has not ended yet. */
-    let partial: Map<string, Instance> | undefined;
+    let partial: Instance[] | undefined;
     let afterRevision = 0;
     return {
       method: api.watch,
@@ -54,16 +65,17 @@ export class Service extends Follower<readonly Instance[]> {
         return { ...this.#request, clientName: this.#request.clientName ?? this.#cluster.clientName, afterRevision };
       },
       take: ({ header, changes, fullState, fullStateEnd }: WatchResponse) => {
-        if (fullState) partial ??= new Map();
+        if (fullState) partial ??= [];
         const instances = partial ?? known;
         for (const { removed, instance } of changes) {
-          if (removed) instances.delete(instance.id);
-          else instances.set(instance.id, instanceOf(instance));
+          const place = firstWhere(instances, ({ id }) => id >= instance.id);
+          const replaced = instances[place]?.id === instance.id ? 1 : 0;
+          instances.splice(place, replaced, ...(removed ? [] : [instanceOf(instance)]));
         }
         if (partial && !fullStateEnd) return false;
         [known, partial] = [instances, undefined];
         afterRevision = header?.revision || afterRevision;
-        if (fullState || changes.length > 0) this.offer([...known.values()].sort((a, b) => (a.id < b.id ? -1 : 1)));
+        if (fullState || changes.length > 0) this.offer(known.slice());
         return true;
       },
     };

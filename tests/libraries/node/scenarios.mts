@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { Cairn, type Config, type ConfigFollower, NeedsRestart, type Registration, type Service } from "cairn-client";
 
 type Command = Record<"do" | "service" | "key" | "zone" | "namespace" | "kind", string> &
-  Record<"count" | "ttl", number> & { check_port?: number; return_within?: number };
+  Record<"count" | "ttl", number> & { check_port?: number; return_within?: number; avoid?: string[]; cached?: boolean };
 
 const options = JSON.parse(process.argv[2] ?? "");
 const clients: Cairn[] = [];
@@ -33,7 +33,8 @@ const commands: Record<string, (command: Command) => unknown> = {
   registered: () => registration.registered,
   drain: () => registration.drain("leaving"),
   async watch(command) {
-    service = await cairn.watch(command.service, { onlyHealthy: false });
+    const cacheFile = command.cached ? `${options.cache}.list` : undefined;
+    service = await cairn.watch(command.service, { onlyHealthy: false, cacheFile });
   },
   async watch_with_new_client(command) {
     await connect().watch(command.service);
@@ -50,7 +51,7 @@ const commands: Record<string, (command: Command) => unknown> = {
     stale: crowd.filter((each) => each.stale).length,
   }),
   instances: () => ({ ids: service.instances.map((each) => each.id), stale: service.stale }),
-  pick: ({ zone }) => Array.from({ length: 4000 }, () => service.pick({ fromZone: zone }).id),
+  pick: ({ zone, avoid }) => Array.from({ length: 4000 }, () => service.pick({ fromZone: zone, avoid }).id),
   async follow({ namespace }) {
     follower = await cairn.followConfig(namespace, { id: "node", apply, cacheFile: options.cache });
   },

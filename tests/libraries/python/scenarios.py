@@ -36,8 +36,9 @@ class Driver:
     def drain(self):
         self.registration.drain("leaving")
 
-    def watch(self, service):
-        self.service = self.client.watch(service, selector=cairn.Selector(only_healthy=False))
+    def watch(self, service, cached=False):
+        file = f"{OPTIONS['cache']}.list" if cached else None
+        self.service = self.client.watch(service, selector=cairn.Selector(only_healthy=False), cache_file=file)
 
     def watch_with_new_client(self, service):
         self.connect().watch(service)
@@ -56,8 +57,8 @@ class Driver:
     def instances(self):
         return {"ids": [each.id for each in self.service.instances], "stale": self.service.stale}
 
-    def pick(self, zone):
-        return [self.service.pick(from_zone=zone).id for _ in range(4000)]
+    def pick(self, zone, avoid=()):
+        return [self.service.pick(avoid, from_zone=zone).id for _ in range(4000)]
 
     def follow(self, namespace):
         self.follower = self.client.follow_config(namespace, apply, client_id="python", cache_file=OPTIONS["cache"])

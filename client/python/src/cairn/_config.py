@@ -191,8 +191,8 @@ class ConfigFollower(Follower[Config]):
             with self._applying:
                 self._rejection = self._offer(config)
             if self._rejection is None and self._copy:
-                saved = self._items.values()
-                self._copy.save(GET_CONFIG.response(items=saved, release=config.release, version=config.version))
+                saved = GET_CONFIG.response(items=self._items.values(), release=config.release, version=config.version)
+                self._copy.save(saved.SerializeToString())
         return REPORT_CONFIG.request(
             namespace=self._request.namespace,
             client_id=self._request.client.id,

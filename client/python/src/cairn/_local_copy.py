@@ -52,14 +52,13 @@ class LocalCopy:
             return None
         return message_class.FromString(data[_DIGEST_BYTES:])
 
-    def save(self, message: Any) -> None:
-        """Replaces the file in one step. Only its owner can read it."""
-        data = message.SerializeToString()
+    def save(self, data: bytes) -> None:
+        """Replaces the file with a serialized message, in one step. Only its owner can read it."""
         try:
             descriptor, name = tempfile.mkstemp(prefix=f".{self._path.name}.", dir=self._path.parent)
             try:
                 with open(descriptor, "wb") as file:
-                    file.write(self._digest(data) + data)
+                    file.writelines([self._digest(data), data])
                     file.flush()
                     os.fsync(descriptor)
                 os.replace(name, self._path)
@@ -70,4 +69,6 @@ class LocalCopy:
             log.warning("cannot write the local copy %s: %s", self._path, error)
 
     def _digest(self, data: bytes) -> bytes:
-        return hashlib.sha256(hashlib.sha256(self._subject).digest() + data).digest()
+        digest = hashlib.sha256(hashlib.sha256(self._subject).digest())
+        digest.update(data)
+        return digest.digest()

@@ -1,28 +1,24 @@
 """Watches the instances of one service, and picks among them."""
 
-import random
-from collections.abc import Collection, Sequence
+import bisect
+import operator
+import threading
+import time
+from collections.abc import Collection
 from typing import Any
 
 from ._connection import Connection
 from ._errors import NoInstanceError, UnavailableError
 from ._instance import Instance, Selector, fields_of, instance_of
 from ._local_copy import LocalCopy
+from ._picker import Picker, Rotations
 from ._settings import Path
 from ._task import Follower
 from ._wire import DISCOVER, WATCH
 
-# A zone is trusted to carry this multiple of its usual load.
-_ZONE_HEADROOM = 1.4
-
-
-def _prefer_zone(usable: list[Instance], everything: Sequence[Instance], zone: str) -> list[Instance]:
-    inside = [each for each in usable if each.zone == zone]
-    if len(inside) in (0, len(usable)):
-        return usable
-    whole = sum(each.weight for each in everything if each.zone == zone and each.priority == inside[0].priority)
-    stays = random.random() * whole <= sum(each.weight for each in inside) * _ZONE_HEADROOM
-    return inside if stays else [each for each in usable if each.zone != zone]
+# The file rests after each write, and a long list longer. Writing then takes a small share of the CPU.
+_LEAST_PAUSE_S = 0.5
+_PAUSE_PER_INSTANCE_S = 0.0005
 
 
 class Service(Follower[list[Instance]]):
@@ -35,8 +31,12 @@ class Service(Follower[list[Instance]]):
         self._request = WATCH.request(namespace=namespace, service=name, selector=fields_of(selector or Selector()))
         subject = self._request.SerializeToString(deterministic=True)
         self._copy = LocalCopy(cache_file, subject) if cache_file else None
-        self._known: dict[str, tuple[Instance, Any]] = {}  # Each instance has its message beside it, for the file.
-        self._credits: dict[str, int] = {}
+        self._known: list[Instance] = []  # ordered by id
+        self._encoded: list[bytes] = []  # the same instances as parts of the file, if there is one
+        self._has_unsaved = threading.Event()
+        self._is_saved, self._saved_at = True, 0.0
+        self._rotations = Rotations()
+        self._picker = Picker((), self._rotations)
 
     @property
     def instances(self) -> list[Instance]:
@@ -51,21 +51,43 @@ class Service(Follower[list[Instance]]):
         Picks stay in `from_zone` until less than 5/7 of its weight is usable.
         """
         self._note_fork()
+        chosen = self._picker.pick(avoid, from_zone)
+        if chosen is None:
+            raise NoInstanceError(f"{self._name} has no healthy instance")
+        return chosen
+
+    def _publish(self, state: list[Instance]) -> None:
+        self._picker = Picker(state, self._rotations)
+        super()._publish(state)
+
+    def _run(self) -> None:
+        if self._copy is None:
+            return super()._run()
+        writer = threading.Thread(target=self._keep_copy, name=f"cairn: copy of {self._name}", daemon=True)
+        writer.start()
+        try:
+            return super()._run()
+        finally:
+            self._has_unsaved.set()
+            writer.join()
+            self._save()
+
+    def _keep_copy(self) -> None:
+        while not self._stop.is_set() and self._has_unsaved.wait() and not self._stop.wait(self._pause_s()):
+            self._has_unsaved.clear()
+            self._save()
+
+    def _pause_s(self) -> float:
+        rest = max(_LEAST_PAUSE_S, _PAUSE_PER_INSTANCE_S * len(self._known))
+        return max(0, self._saved_at + rest - time.monotonic())
+
+    def _save(self) -> None:
         with self._changed:
-            usable = [each for each in self._state or () if each.healthy and each.id not in avoid]
-            if not usable:
-                raise NoInstanceError(f"{self._name} has no healthy instance")
-            usable = [each for each in usable if each.weight] or usable
-            priority = min(each.priority for each in usable)
-            usable = [each for each in usable if each.priority == priority]
-            if from_zone:
-                usable = _prefer_zone(usable, self._state or (), from_zone)
-            # This is the smooth weighted round robin.
-            for each in usable:
-                self._credits[each.id] = self._credits.get(each.id, 0) + (each.weight or 1)
-            chosen = max(usable, key=lambda each: self._credits[each.id])
-            self._credits[chosen.id] -= sum(each.weight or 1 for each in usable)
-            return chosen
+            if self._copy is None or self._is_saved:
+                return
+            data, self._is_saved = b"".join(self._encoded), True
+        self._copy.save(data)
+        self._saved_at = time.monotonic()
 
     def _wait_until_ready(self) -> None:
         try:
@@ -86,23 +108,32 @@ class Service(Follower[list[Instance]]):
                 # If the stream breaks now, the next one must start with a full state too.
                 self._request.after_revision = 0
                 continue
-            if response.full_state:
-                self._known.clear()
             if response.full_state or changes:
-                self._take(changes)
+                self._take(changes, response.full_state)
             changes = []
             self._request.after_revision = response.header.revision
             self._set_outcome(None)
 
-    def _take(self, changes: list[Any]) -> None:
-        for change in changes:
-            if change.removed:
-                self._known.pop(change.instance.id, None)
-            else:
-                self._known[change.instance.id] = (instance_of(change.instance), change.instance)
-        ordered = [self._known[key] for key in sorted(self._known)]
+    def _take(self, changes: list[Any], is_full_state: bool) -> None:
         with self._changed:
-            self._credits = {key: credit for key, credit in self._credits.items() if key in self._known}
-            self._publish([instance for instance, _ in ordered])
+            if is_full_state:
+                self._known, self._encoded = [], []
+            for change in changes:
+                self._apply(change)
+            self._is_saved = False
+            self._publish(self._known.copy())
+        if self._saved_at:
+            self._has_unsaved.set()
+        else:
+            self._save()  # A short program may end without closing its watch.
+
+    def _apply(self, change: Any) -> None:
+        message = change.instance
+        start = bisect.bisect_left(self._known, message.id, key=operator.attrgetter("id"))
+        is_known = start < len(self._known) and self._known[start].id == message.id
+        place = slice(start, start + is_known)
+        self._known[place] = [] if change.removed else [instance_of(message)]
         if self._copy:
-            self._copy.save(DISCOVER.response(instances=[message for _, message in ordered]))
+            self._encoded[place] = (
+                [] if change.removed else [DISCOVER.response(instances=[message]).SerializeToString()]
+            )

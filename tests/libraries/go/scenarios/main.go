@@ -16,6 +16,7 @@ import (
 type command struct {
 	Do, Service, Key, Zone, Namespace, Kind string
 	CheckPort                               uint32 `json:"check_port"`
+	Avoid                                   []string
 	Count, TTL                              uint32
 	ReturnWithin                            float64 `json:"return_within"`
 }
@@ -134,7 +135,7 @@ func (d *driver) run(c command) (value any, err error) {
 		value = map[string]any{"ids": ids, "stale": d.service.Stale()}
 	case "pick":
 		for len(ids) < 4000 {
-			ids = append(ids, must(d.service.Current().PickFrom(c.Zone)).Id)
+			ids = append(ids, must(d.service.Current().PickFrom(c.Zone, c.Avoid...)).Id)
 		}
 		value = ids
 	case "follow":
