@@ -18,9 +18,10 @@ constexpr size_t kThreads = 8;
 
 }  // namespace
 
-Counter::Counter(Session& session, const char* doing)
+Counter::Counter(Session& session, const char* doing, const char* things)
     : session_(session),
       doing_(doing),
+      things_(things),
       progress_(session.progress()),
       next_(std::chrono::steady_clock::now()) {
   if (session.progress() == nullptr) next_ += kBetweenNotes;
@@ -29,7 +30,7 @@ Counter::Counter(Session& session, const char* doing)
 void Counter::Show(size_t done, size_t total) {
   const auto now = std::chrono::steady_clock::now();
   if (now < next_) return;
-  const std::string text = absl::StrCat(doing_, ": ", done, " of ", total, " namespaces");
+  const std::string text = absl::StrCat(doing_, ": ", done, " of ", total, " ", things_);
   const bool draws = session_.progress() != nullptr;
   draws ? progress_.Text(text) : session_.Note(text);
   next_ = now + (draws ? kBetweenDrawings : kBetweenNotes);

@@ -18,7 +18,7 @@ namespace cairn::client::apply {
 class Counter {
  public:
   // `doing` is a text such as "reading the cluster".
-  Counter(Session& session, const char* doing);
+  Counter(Session& session, const char* doing, const char* things = "namespaces");
 
   void Show(size_t done, size_t total);
 
@@ -28,6 +28,7 @@ class Counter {
  private:
   Session& session_;
   const char* const doing_;
+  const char* const things_;
   Progress progress_;
   std::chrono::steady_clock::time_point next_;
 };

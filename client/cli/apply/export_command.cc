@@ -1,4 +1,9 @@
 // `cairn export`.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <memory>
 #include <set>
@@ -14,6 +19,7 @@
 #include "client/cli/replace_file.h"
 #include "client/cli/security/auth_client.h"
 #include "client/terminal/runs.h"
+#include "common/file.h"
 
 namespace cairn::client::apply {
 namespace {
@@ -59,24 +65,48 @@ absl::StatusOr<std::vector<Release>> FetchReleases(Session& session, const std::
   return releases;
 }
 
-// cairn.yaml comes last, so nobody can apply half of a folder.
-absl::Status SaveFiles(const std::filesystem::path& folder, const FileTexts& texts) {
+absl::Status CannotWrite(const std::filesystem::path& path) {
+  return absl::UnavailableError(absl::StrCat("cannot write ", path.string(), ": ", std::strerror(errno)));
+}
+
+absl::Status MakeFolderOf(const std::filesystem::path& file) {
+  std::error_code error;
+  std::filesystem::create_directories(file.parent_path(), error);
+  if (!error) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("cannot make the folder of ", file.string(), ": ", error.message()));
+}
+
+// The file is not synced.
+absl::Status WriteNewFile(const std::filesystem::path& path, const std::string& text) {
+  if (absl::Status made = MakeFolderOf(path); !made.ok()) return made;
+  FileDescriptor file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666));
+  if (!file.valid()) return CannotWrite(path);
+  // Some file systems report a full disk only when the file is closed.
+  if (WriteAll(file.get(), text) && close(file.Release()) == 0) return absl::OkStatus();
+  absl::Status status = CannotWrite(path);
+  unlink(path.c_str());
+  return status;
+}
+
+// cairn.yaml comes last, after one sync of all other files, so nobody can apply half of a folder.
+absl::Status SaveFiles(Session& session, const std::filesystem::path& folder, const FileTexts& texts) {
   for (const auto& [path, text] : texts) {
     if (Exists(folder / path)) return AlreadyThere(folder / path);
   }
-  const auto save = [&folder](const std::string& path, const std::string& text) {
-    std::error_code error;
-    std::filesystem::create_directories((folder / path).parent_path(), error);
-    if (error)
-      return absl::FailedPreconditionError(
-          absl::StrCat("cannot make the folder of ", (folder / path).string(), ": ", error.message()));
-    return ReplaceFile((folder / path).string(), text);
-  };
+  if (absl::Status made = MakeFolderOf(folder / kFolderFile); !made.ok()) return made;
+  // syncfs reports the failed writes since the descriptor was opened.
+  const FileDescriptor directory(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!directory.valid()) return CannotWrite(folder);
+  Counter counter(session, "writing", "files");
+  size_t written = 0;
   for (const auto& [path, text] : texts) {
     if (path == kFolderFile) continue;
-    if (absl::Status status = save(path, text); !status.ok()) return status;
+    counter.Show(++written, texts.size());
+    if (absl::Status status = WriteNewFile(folder / path, text); !status.ok()) return status;
   }
-  return save(kFolderFile, texts.at(kFolderFile));
+  if (written > 0 && syncfs(directory.get()) != 0) return CannotWrite(folder);
+  return ReplaceFile((folder / kFolderFile).string(), texts.at(kFolderFile));
 }
 
 int ExportFolder(Session& session, const FolderArguments& arguments) {
@@ -116,7 +146,7 @@ int ExportFolder(Session& session, const FolderArguments& arguments) {
 
   const absl::StatusOr<FileTexts> texts = WriteFolder(name, {scope.begin(), scope.end()}, *releases, *rights);
   if (!texts.ok()) return session.Fail(texts.status());
-  if (const absl::Status saved = SaveFiles(folder, *texts); !saved.ok()) {
+  if (const absl::Status saved = SaveFiles(session, folder, *texts); !saved.ok()) {
     PrintError(session.err(), session.format(), saved, "");
     return kExitFailed;
   }

@@ -1,5 +1,7 @@
 // Finds what members would refuse, before the first write.
 #include <algorithm>
+#include <atomic>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <utility>
@@ -7,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/apply/plan_run.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/large_edits.h"
 #include "client/terminal/text.h"
 #include "common/message_text.h"
 #include "common/refused_part.h"
@@ -58,35 +61,42 @@ class PlanChecker {
       : session_(session), options_(options), plan_(*plan), grants_(GrantsOf(plan->caller)) {}
 
   absl::Status Run() {
-    const auto publishes = [](const Step& step) { return step.action == Step::Action::kPublish; };
-    const auto total = static_cast<size_t>(std::ranges::count_if(plan_.steps, publishes));
-    Counter counter(session_, "checking");
-    size_t done = 0;
+    std::vector<Step*> tried;
     for (Step& step : plan_.steps) {
       if (!options_.dry_run) CheckRight(&step);
       if (step.action == Step::Action::kDelete) CheckDeletion(&step);
-      if (step.action == Step::Action::kGuard && step.outcome != Step::Outcome::kRefused) {
-        if (absl::Status status = Check(&step); !status.ok()) return status;
-      }
-      if (!publishes(step)) continue;
-      counter.Show(done++, total);
-      if (step.diff.from() == 0 || step.diff.parents_changed() ||
-          std::ranges::any_of(step.waits_for,
-                              [this](const std::string& name) { return changing_.contains(name); }))
+      const bool publishes = step.action == Step::Action::kPublish;
+      if (publishes && (step.diff.from() == 0 || step.diff.parents_changed() ||
+                        std::ranges::any_of(step.waits_for, [this](const std::string& name) {
+                          return changing_.contains(name);
+                        })))
         changing_.insert(step.name);
-      if (step.outcome == Step::Outcome::kRefused) continue;
-      if (absl::Status status = Check(&step); !status.ok()) return status;
-      if (step.outcome == Step::Outcome::kRefused) step.diff.Clear();
+      if ((publishes || step.action == Step::Action::kGuard) && step.outcome != Step::Outcome::kRefused)
+        tried.push_back(&step);
     }
+    // Dry runs change nothing, so their order does not matter.
+    absl::Status status =
+        Counter(session_, "checking").InParallel(tried.size(), [&](size_t at) { return Check(tried[at]); });
+    if (!status.ok()) return status;
+    for (Step* step : tried) {
+      if (step->action == Step::Action::kPublish && step->outcome == Step::Outcome::kRefused)
+        step->diff.Clear();
+    }
+    for (const std::vector<std::string>& notes : notes_)
+      plan_.notes.insert(plan_.notes.end(), notes.begin(), notes.end());
     if (skipped_ > 0) {
-      plan_.notes.push_back(absl::StrCat("skipped the schema, the parents and the rollout of ", skipped_,
-                                         skipped_ == 1 ? " namespace" : " namespaces",
+      plan_.notes.push_back(absl::StrCat("skipped the schema, the parents and the rollout of ",
+                                         skipped_.load(), skipped_ == 1 ? " namespace" : " namespaces",
                                          ". A full check needs the right config draft"));
     }
     return absl::OkStatus();
   }
 
  private:
+  std::vector<std::string>& NotesOf(const Step* step) {
+    return notes_[static_cast<size_t>(step - plan_.steps.data())];
+  }
+
   // True also if the caller's rights are unknown. Members decide in any case.
   bool May(v1::Grant::Action action, const std::string& name) const {
     return !grants_.has_value() ||
@@ -110,7 +120,7 @@ class PlanChecker {
   void RefuseByProtection(const std::string& why, Step* step) {
     if (std::ranges::none_of(plan_.steps, &Step::lifts_protection))
       return step->Refuse(step->declared->place, why);
-    plan_.notes.push_back(absl::StrCat(
+    NotesOf(step).push_back(absl::StrCat(
         step->name, " is protected, and is checked again after this plan has relaxed the protection"));
   }
 
@@ -158,6 +168,9 @@ class PlanChecker {
       };
       parents.erase(std::remove_if(parents.begin(), parents.end(), is_changing), parents.end());
     }
+    // A large edit needs a draft, and several of them could exceed a quota.
+    std::unique_lock alone(large_edit_, std::defer_lock);
+    if (NeedsParts(edit)) alone.lock();
     const absl::StatusOr<v1::PublishResponse> answer =
         PublishStep(session_, step, options_, edit, /*dry_run=*/true);
     const std::string message(answer.status().message());
@@ -172,7 +185,7 @@ class PlanChecker {
     }
     if (step->action == Step::Action::kGuard && MayKeepGuard(answer.status())) {
       if (options_.dry_run)
-        plan_.notes.push_back(absl::StrCat("warning: ", step->name, ": ", WarningOnGuard(answer.status())));
+        NotesOf(step).push_back(absl::StrCat("warning: ", step->name, ": ", WarningOnGuard(answer.status())));
       return absl::OkStatus();
     }
     if (RefusedPart(answer.status()) == kProtectionPart) {
@@ -189,7 +202,7 @@ class PlanChecker {
       return other.action == Step::Action::kPublish && step->waits_for.contains(other.name);
     };
     if (RefusedPart(answer.status()) == kInheritedPart && std::ranges::any_of(plan_.steps, changes_parent)) {
-      plan_.notes.push_back(step->name + " is checked again after this plan has changed its parents");
+      NotesOf(step).push_back(step->name + " is checked again after this plan has changed its parents");
       return absl::OkStatus();
     }
     if (IsAboutFiles(answer.status()) || absl::IsPermissionDenied(answer.status())) {
@@ -207,7 +220,7 @@ class PlanChecker {
     }
     if (step->outcome == Step::Outcome::kRefused) return absl::OkStatus();
     for (const std::string& warning : answer->warnings())
-      plan_.notes.push_back(absl::StrCat("warning: ", step->name, ": ", MessageText(warning)));
+      NotesOf(step).push_back(absl::StrCat("warning: ", step->name, ": ", MessageText(warning)));
     return absl::OkStatus();
   }
 
@@ -232,7 +245,9 @@ class PlanChecker {
   Plan& plan_;
   const std::optional<storage::GrantSet> grants_;
   std::set<std::string> changing_;  // namespaces that are new, or get other ancestors
-  size_t skipped_ = 0;
+  std::vector<std::vector<std::string>> notes_{plan_.steps.size()};  // by step, so that their order is fixed
+  std::atomic<size_t> skipped_ = 0;
+  std::mutex large_edit_;
 };
 
 }  // namespace

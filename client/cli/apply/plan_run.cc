@@ -5,6 +5,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/apply/first_releases.h"
 #include "client/cli/apply/plan_text.h"
 #include "client/cli/config/large_edits.h"
 #include "client/cli/config/rollout_text.h"
@@ -40,12 +41,22 @@ class PlanRunner {
   absl::Status TakeAll(std::vector<Step*> steps) {
     bool has_changed_rights = false;
     for (; !steps.empty(); may_postpone_ = false) {
-      for (Step* step : steps) {
+      auto tried_together = steps.begin();  // the end of those steps
+      for (auto at = steps.begin(); at != steps.end(); ++at) {
+        Step* step = *at;
+        if (at < tried_together && step->outcome == Step::Outcome::kDone) continue;
         is_last_ = step == steps.back();
         const bool changes_rights = step->action == Step::Action::kChangeRights;
         absl::Status status;
         if (std::exchange(has_changed_rights, changes_rights) && !changes_rights)
           status = options_.after_rights();
+        if (status.ok() && at >= tried_together) {
+          tried_together =
+              std::find_if(at, steps.end(), [](const Step* each) { return !IsPlainFirstRelease(*each); });
+          status = PublishFirstReleases(session_, options_, {at, tried_together}, unfinished_);
+          if (!status.ok()) return status;
+          if (at < tried_together && step->outcome == Step::Outcome::kDone) continue;
+        }
         if (status.ok()) status = Take(step);
         if (!status.ok()) {
           if (step->outcome != Step::Outcome::kRollingOut || !absl::IsDeadlineExceeded(status))

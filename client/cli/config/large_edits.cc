@@ -14,10 +14,6 @@
 namespace cairn::client {
 namespace {
 
-bool NeedsParts(const v1::ConfigEdit& edit) {
-  return edit.set_size() + edit.remove_size() > 1 && edit.ByteSizeLong() > kCallBytes;
-}
-
 // The values of secrets are withheld, so only their keys count.
 bool HasOnly(const v1::ConfigEdit& drafted, const v1::ConfigEdit& edit) {
   const ConfigItems sent = ItemsByKey(edit.set());
@@ -55,6 +51,10 @@ absl::StatusOr<v1::PublishResponse> PublishOwnDraft(ConfigClient& config, v1::Pu
 }
 
 }  // namespace
+
+bool NeedsParts(const v1::ConfigEdit& edit) {
+  return edit.set_size() + edit.remove_size() > 1 && edit.ByteSizeLong() > kCallBytes;
+}
 
 absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::EditDraftRequest request,
                                                   const v1::ConfigEdit& edit) {

@@ -16,6 +16,9 @@ namespace cairn::client {
 // Members take --max-request-bytes in one call, by default 1.5 MiB.
 inline constexpr size_t kCallBytes = 1'000'000;
 
+// True if the edit is too large for one call, and so goes through a draft.
+bool NeedsParts(const v1::ConfigEdit& edit);
+
 // Adds the edit to the draft in as many calls as it takes. Returns the last answer, with all warnings.
 absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::EditDraftRequest request,
                                                   const v1::ConfigEdit& edit);
