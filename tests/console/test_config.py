@@ -44,6 +44,15 @@ def test_items_show_their_origin_and_are_hidden_and_removed(console, calls):
     assert calls.items("origin/prod/shop") == {"currency": "EUR", "port": "80"}
 
 
+def test_two_distant_lines_of_a_long_file_stay_two_lines(console, calls):
+    name, middle = "long/prod/shop", "".join(f"line {number % 3000}\n" for number in range(20_000))
+    calls.post("/v1/config/publish", namespace=name, edit={"set": [{"key": "file", "value": f"a\n{middle}z"}]})
+    calls.post("/v1/config/edit-draft", namespace=name, edit={"set": [{"key": "file", "value": f"A\n{middle}line 7"}]})
+    console.open("config", namespace=name, tab="draft")
+    console.expect("What changes", "line 7")
+    assert (console.texts(".diff .del"), console.texts(".diff .add")) == (["a", "z"], ["A", "line 7"])
+
+
 def test_a_configuration_is_created_changed_rolled_back_and_deleted(console, calls):
     name = "life/prod/shop"
     console.open("configs")

@@ -9,6 +9,6 @@ cairn_library(cairn_cli_config COLD
 
 # Readers and printers of configurations.
 cairn_library(cairn_cli_config_files COLD
-  SOURCES config_diff.cc config_text.cc guard_text.cc protection_text.cc rollout_syntax.cc rollout_text.cc
+  SOURCES config_diff.cc config_text.cc guard_text.cc line_diff.cc protection_text.cc rollout_syntax.cc rollout_text.cc
           consul_layout.cc spring_folder.cc
   LINK cairn_text cairn_config_files)

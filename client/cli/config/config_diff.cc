@@ -2,26 +2,19 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/line_diff.h"
 #include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {
 
-// Above this many comparisons two values are shown whole.
-constexpr size_t kMostComparisons = 4'000'000;
 // Lines that are the same around those that differ.
 constexpr size_t kContext = 2;
-
-struct Line {
-  char sign;  // '-', '+' or ' '
-  std::string_view text;
-};
 
 // "a\n" has two lines, the second of them empty: that is how it differs from "a".
 std::vector<std::string_view> LinesOf(std::string_view text) {
@@ -34,45 +27,13 @@ std::vector<std::string_view> LinesOf(std::string_view text) {
   return lines;
 }
 
-// The longest common subsequence of the lines stays; of equal length, what goes comes before what is new.
-std::vector<Line> CompareLines(const std::vector<std::string_view>& before,
-                               const std::vector<std::string_view>& after) {
-  std::vector<Line> result;
-  const size_t rows = before.size(), columns = after.size();
-  if ((rows + 1) * (columns + 1) > kMostComparisons) {
-    for (const std::string_view line : before) result.push_back({'-', line});
-    for (const std::string_view line : after) result.push_back({'+', line});
-    return result;
-  }
-  // common[i][j]: how many lines before[i…] and after[j…] have in common.
-  std::vector<uint32_t> common((rows + 1) * (columns + 1), 0);
-  const auto at = [&](size_t i, size_t j) -> uint32_t& { return common[i * (columns + 1) + j]; };
-  for (size_t i = rows; i-- > 0;) {
-    for (size_t j = columns; j-- > 0;) {
-      at(i, j) = before[i] == after[j] ? at(i + 1, j + 1) + 1 : std::max(at(i + 1, j), at(i, j + 1));
-    }
-  }
-  size_t i = 0, j = 0;
-  while (i < rows || j < columns) {
-    if (i < rows && j < columns && before[i] == after[j]) {
-      result.push_back({' ', before[i]});
-      ++i, ++j;
-    } else if (i < rows && (j == columns || at(i + 1, j) >= at(i, j + 1))) {
-      result.push_back({'-', before[i++]});
-    } else {
-      result.push_back({'+', after[j++]});
-    }
-  }
-  return result;
-}
-
 class Printer {
  public:
   Printer(std::ostream& out, bool colours, bool cuts) : out_(out), colours_(colours), cuts_(cuts) {}
 
   void Title(const std::string& text) { Coloured("\x1b[1m", text); }
 
-  void Lines(const std::vector<Line>& lines) {
+  void Lines(const std::vector<DiffLine>& lines) {
     size_t shown_to = 0;
     for (size_t i = 0; i < lines.size(); ++i) {
       if (!Near(lines, i)) continue;
@@ -91,7 +52,7 @@ class Printer {
   }
 
  private:
-  static bool Near(const std::vector<Line>& lines, size_t at) {
+  static bool Near(const std::vector<DiffLine>& lines, size_t at) {
     const size_t first = at < kContext ? 0 : at - kContext;
     const size_t last = std::min(lines.size() - 1, at + kContext);
     for (size_t i = first; i <= last; ++i) {

@@ -10,6 +10,7 @@
 
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/line_diff.h"
 #include "client/cli/config/rollout_syntax.h"
 #include "common/formats/line_files.h"
 #include "gmock/gmock.h"
@@ -360,6 +361,47 @@ TEST(ConfigDiffTest, OfLongValuesTheLinesThatDiffer) {
   v1::ConfigDiff diff;
   *diff.add_items() = Change("f", "1\n2\n3\n4\n5\n6\n7\n8\n", "1\n2\n3\n4\nfive\n6\n7\n8\n");
   EXPECT_EQ(Printed(diff), "changed  f (text)\n    …\n    3\n    4\n  - 5\n  + five\n    6\n    7\n    …\n");
+}
+
+TEST(ConfigDiffTest, TwoDistantLinesOfAVeryLongValueStayTwoLines) {
+  std::string middle;
+  for (int line = 0; line < 100'000; ++line) middle += line % 2 == 0 ? "}\n" : std::to_string(line) + "\n";
+  v1::ConfigDiff diff;
+  *diff.add_items() = Change("f", "a\n" + middle + "z", "A\n" + middle + "}");
+  EXPECT_EQ(Printed(diff),
+            "changed  f (text)\n  - a\n  + A\n    }\n    1\n    …\n    }\n    99999\n  - z\n  + }\n");
+}
+
+TEST(ConfigDiffTest, TheLinesGiveBothTextsAgainAlsoIfMostHaveMoved) {
+  std::mt19937 random(7);
+  std::vector<std::string> words(3000);
+  for (size_t i = 0; i < words.size(); ++i) words[i] = std::to_string(i);
+  for (int round = 0; round <= 300; ++round) {
+    // The last round is too large for the shortest difference.
+    const auto text = [&] {
+      std::vector<std::string_view> lines(round == 300 ? 4000 + random() % 1000 : random() % 12);
+      for (std::string_view& line : lines) line = words[random() % (round == 300 ? words.size() : 6)];
+      return lines;
+    };
+    const std::vector<std::string_view> before = text(), after = text();
+    std::vector<std::string_view> old_lines, new_lines;
+    char last = ' ';
+    for (const DiffLine& line : CompareLines(before, after)) {
+      if (line.sign != '+') old_lines.push_back(line.text);
+      if (line.sign != '-') new_lines.push_back(line.text);
+      ASSERT_FALSE(std::exchange(last, line.sign) == '+' && line.sign == '-');
+    }
+    ASSERT_TRUE(old_lines == before && new_lines == after) << round;
+    if (round == 300) break;
+    // It keeps a longest common subsequence.
+    std::vector<size_t> longest(after.size() + 1);
+    for (const std::string_view line : before) {
+      const std::vector<size_t> above = longest;
+      for (size_t i = 0; i < after.size(); ++i)
+        longest[i + 1] = line == after[i] ? above[i] + 1 : std::max(above[i + 1], longest[i]);
+    }
+    ASSERT_EQ(CompareLines(before, after).size(), before.size() + after.size() - longest.back()) << round;
+  }
 }
 
 TEST(ConfigDiffTest, NothingOfAValueReachesTheTerminalUnescaped) {
