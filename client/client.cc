@@ -127,7 +127,10 @@ absl::StatusOr<std::string> Client::Authenticate(Deadline deadline) {
 absl::StatusOr<std::string> Client::Token() { return login_.Token(DeadlineIn(options_.timeout)); }
 
 absl::Status Client::Run(CallKind kind, const Attempt& attempt) {
-  return RunUntil(DeadlineIn(options_.timeout), login_, kind, attempt);
+  if (options_.on_call) options_.on_call(true);
+  absl::Status status = RunUntil(DeadlineIn(options_.timeout), login_, kind, attempt);
+  if (options_.on_call) options_.on_call(false);
+  return status;
 }
 
 void Client::RunBeforeClosing(absl::Duration limit, const Attempt& attempt) {

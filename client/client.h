@@ -65,6 +65,8 @@ struct ClientOptions {
   // After a failure, the client returns to its first member if that one serves again. Each try comes after a
   // random time between a fifth of this and all of it. absl::InfiniteDuration() means never.
   absl::Duration return_within = absl::Minutes(5);
+  // The calling thread runs it with true before each call that is no stream, and with false after it.
+  std::function<void(bool has_begun)> on_call = nullptr;
 };
 
 class Client {

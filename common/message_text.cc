@@ -18,6 +18,7 @@ bool IsControlCharacter(std::string_view character) {
 }
 
 std::string MessageText(std::string_view bytes) {
+  if (std::ranges::all_of(bytes, [](char byte) { return IsPrintableAscii(byte); })) return std::string(bytes);
   std::string text;
   while (!bytes.empty()) {
     const size_t length = Utf8Length(bytes);

@@ -37,6 +37,11 @@ std::string ShownJson(std::string_view json) {
   std::string shown;
   shown.reserve(json.size());
   while (!json.empty()) {
+    const auto plain = static_cast<size_t>(
+        std::ranges::find_if(json, [](char byte) { return !IsPrintableAscii(byte); }) - json.begin());
+    shown += json.substr(0, plain);
+    json.remove_prefix(plain);
+    if (json.empty()) break;
     const size_t length = Utf8Length(json);
     const std::string_view character = json.substr(0, std::max<size_t>(length, 1));
     if (length == 0) {

@@ -9,6 +9,9 @@
 
 namespace cairn {
 
+// Most text has only such bytes, and needs no closer look.
+inline bool IsPrintableAscii(char byte) { return byte >= ' ' && byte <= '~'; }
+
 // True for a character that commands a terminal, breaks a line, changes the direction of text or is
 // invisible. The joiners U+200C and U+200D are not included, because some scripts need them. `character` is
 // one UTF-8 character.

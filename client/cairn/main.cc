@@ -45,5 +45,6 @@ int main(int argc, char** argv) {
                                 .err = std::cerr,
                                 .interactive = err_is_terminal && isatty(STDIN_FILENO) == 1,
                                 .err_is_terminal = err_is_terminal,
-                                .colours = WantsColours()});
+                                .colours = WantsColours(),
+                                .out_is_terminal = isatty(STDOUT_FILENO) == 1});
 }

@@ -5,5 +5,5 @@ cairn_library(cairn_terminal COLD
 
 # Text, tables, JSON and progress.
 cairn_library(cairn_text COLD
-  SOURCES json.cc progress.cc table.cc text.cc
+  SOURCES call_progress.cc json.cc json_printer.cc key_json.cc progress.cc table.cc text.cc
   LINK cairn_common cairn_proto nlohmann_json::nlohmann_json)

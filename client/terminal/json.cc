@@ -12,16 +12,8 @@
 namespace cairn::client {
 namespace {
 
-template <typename Messages>
-Json ListToJson(const Messages& messages) {
-  Json list = Json::array();
-  for (const auto& message : messages) list.push_back(ToJson(message));
-  return list;
-}
-
 std::string FormatLease(int64_t id) { return FormatId(static_cast<uint64_t>(id)); }
 
-// Inside of a transaction the header is empty.
 template <typename Response>
 Json Begin(const Response& response) {
   Json json = Json::object();
@@ -40,76 +32,6 @@ Json ToJson(const etcdserverpb::ResponseHeader& header) {
   Json json = {{"cluster_id", FormatId(header.cluster_id())}, {"member_id", FormatId(header.member_id())}};
   if (header.revision() != 0) json["revision"] = header.revision();
   json["raft_term"] = header.raft_term();
-  return json;
-}
-
-Json ToJson(const mvccpb::KeyValue& kv) {
-  Json json = {{"key", BytesToJson(kv.key())}};
-  // A deleted key has a revision and nothing else.
-  if (kv.version() != 0) {
-    json["value"] = BytesToJson(kv.value());
-    json["create_revision"] = kv.create_revision();
-  }
-  json["mod_revision"] = kv.mod_revision();
-  if (kv.version() != 0) json["version"] = kv.version();
-  if (kv.lease() != 0) json["lease"] = FormatLease(kv.lease());
-  return json;
-}
-
-Json ToJson(const mvccpb::Event& event) {
-  Json json = {{"type", event.type() == mvccpb::Event::DELETE ? "delete" : "put"},
-               {"kv", ToJson(event.kv())}};
-  if (event.has_prev_kv()) json["prev_kv"] = ToJson(event.prev_kv());
-  return json;
-}
-
-Json ToJson(const etcdserverpb::RangeResponse& response) {
-  Json json = Begin(response);
-  json["kvs"] = ListToJson(response.kvs());
-  json["more"] = response.more();
-  json["count"] = response.count();
-  return json;
-}
-
-Json ToJson(const etcdserverpb::PutResponse& response) {
-  Json json = Begin(response);
-  if (response.has_prev_kv()) json["prev_kv"] = ToJson(response.prev_kv());
-  return json;
-}
-
-Json ToJson(const etcdserverpb::DeleteRangeResponse& response) {
-  Json json = Begin(response);
-  json["deleted"] = response.deleted();
-  if (response.prev_kvs_size() > 0) json["prev_kvs"] = ListToJson(response.prev_kvs());
-  return json;
-}
-
-Json ToJson(const etcdserverpb::ResponseOp& op) {
-  switch (op.response_case()) {
-    case etcdserverpb::ResponseOp::kResponseRange:
-      return {{"get", ToJson(op.response_range())}};
-    case etcdserverpb::ResponseOp::kResponsePut:
-      return {{"put", ToJson(op.response_put())}};
-    case etcdserverpb::ResponseOp::kResponseDeleteRange:
-      return {{"del", ToJson(op.response_delete_range())}};
-    case etcdserverpb::ResponseOp::kResponseTxn:
-      return {{"txn", ToJson(op.response_txn())}};
-    case etcdserverpb::ResponseOp::RESPONSE_NOT_SET:
-      break;
-  }
-  return Json::object();
-}
-
-Json ToJson(const etcdserverpb::TxnResponse& response) {
-  Json json = Begin(response);
-  json["succeeded"] = response.succeeded();
-  json["responses"] = ListToJson(response.responses());
-  return json;
-}
-
-Json ToJson(const etcdserverpb::WatchResponse& response) {
-  Json json = Begin(response);
-  json["events"] = ListToJson(response.events());
   return json;
 }
 

@@ -19,14 +19,6 @@ using Json = nlohmann::ordered_json;
 
 Json BytesToJson(std::string_view bytes);
 Json ToJson(const etcdserverpb::ResponseHeader& header);
-Json ToJson(const mvccpb::KeyValue& kv);
-Json ToJson(const mvccpb::Event& event);
-Json ToJson(const etcdserverpb::RangeResponse& response);
-Json ToJson(const etcdserverpb::PutResponse& response);
-Json ToJson(const etcdserverpb::DeleteRangeResponse& response);
-Json ToJson(const etcdserverpb::ResponseOp& op);
-Json ToJson(const etcdserverpb::TxnResponse& response);
-Json ToJson(const etcdserverpb::WatchResponse& response);
 Json ToJson(const etcdserverpb::LeaseGrantResponse& response);
 Json ToJson(const etcdserverpb::LeaseKeepAliveResponse& response);
 Json ToJson(const etcdserverpb::LeaseTimeToLiveResponse& response);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/terminal/text.h"
@@ -11,11 +12,21 @@ namespace {
 
 constexpr char kToLineStart[] = "\r\x1b[K";  // and wipe the line
 
+// The stream keeps the count.
+auto& ProgressLinesOn(std::ostream& terminal) {
+  static const int kSlot = std::ios_base::xalloc();
+  return terminal.iword(kSlot);
+}
+
 }  // namespace
 
-Progress::~Progress() {
-  if (drawn_) *terminal_ << kToLineStart << std::flush;
+void Progress::Clear() {
+  if (!std::exchange(drawn_, false)) return;
+  --ProgressLinesOn(*terminal_);
+  *terminal_ << kToLineStart << std::flush;
 }
+
+bool Progress::IsShownOn(std::ostream& terminal) { return ProgressLinesOn(terminal) > 0; }
 
 void Progress::Bytes(const std::string& doing, uint64_t done, uint64_t total) {
   constexpr size_t kWidth = 30;
@@ -35,7 +46,7 @@ void Progress::Text(const std::string& text) {
 }
 
 void Progress::Draw(const std::string& line) {
-  drawn_ = true;
+  if (!std::exchange(drawn_, true)) ++ProgressLinesOn(*terminal_);
   *terminal_ << kToLineStart << line << std::flush;
 }
 

@@ -16,7 +16,7 @@ class Progress {
  public:
   // `terminal` may be null: then nothing is drawn.
   explicit Progress(std::ostream* terminal) : terminal_(terminal) {}
-  ~Progress();
+  ~Progress() { Clear(); }
 
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
@@ -25,6 +25,11 @@ class Progress {
   void Bytes(const std::string& doing, uint64_t done, uint64_t total);
   // Any text, at once.
   void Text(const std::string& text);
+  // Wipes the line, so that other text can be printed.
+  void Clear();
+
+  // True while any Progress has a line there.
+  static bool IsShownOn(std::ostream& terminal);
 
  private:
   void Draw(const std::string& line);

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdint>
 #include <map>
+#include <sstream>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -222,55 +223,79 @@ Json ToJson(const v1::RegistryHeader& header) {
   return json;
 }
 
-Json ToJson(const v1::Instance& instance) {
-  Json json = {{"namespace", instance.namespace_()},
-               {"service", instance.service()},
-               {"id", instance.id()},
-               {"address", BytesToJson(instance.address())},
-               {"ports", Json::array()}};
-  for (const v1::Port& port : instance.ports()) {
-    Json each = {{"number", port.number()}};
-    if (!port.name().empty()) each["name"] = BytesToJson(port.name());
-    if (!port.protocol().empty()) each["protocol"] = BytesToJson(port.protocol());
-    json["ports"].push_back(std::move(each));
-  }
-  if (!instance.zone().empty()) json["zone"] = BytesToJson(instance.zone());
-  json["weight"] = WeightOf(instance);
-  json["priority"] = instance.priority();
-  if (!instance.version().empty()) json["version"] = BytesToJson(instance.version());
-  json["tags"] = Json::array();
-  for (const std::string& tag : instance.tags()) json["tags"].push_back(BytesToJson(tag));
-  json["metadata"] = Json::object();
-  for (const auto& [key, value] : MetadataOf(instance)) json["metadata"][key] = BytesToJson(value);
-  json["ttl_s"] = instance.ttl_s();
-  if (instance.remove_after_s() != 0) json["remove_after_s"] = instance.remove_after_s();
-  json["state"] = StateName(instance.state());
-  if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED)
-    json["set_state"] = StateName(instance.set_state());
-  if (instance.draining()) json["draining"] = true;
-  if (instance.expired()) json["expired"] = true;
-  if (!instance.note().empty()) json["note"] = BytesToJson(instance.note());
-  if (instance.held()) json["held"] = true;
+namespace {
+
+void WriteUnlessEmpty(JsonPrinter& json, std::string_view name, const std::string& bytes) {
+  if (!bytes.empty()) json.Field(name, bytes);
+}
+
+void WriteDecisionsAndChecks(JsonPrinter& json, const v1::Instance& instance) {
+  if (!instance.decisions().empty()) json->Name("decisions").BeginList();
   for (const v1::InstanceDecision& decision : instance.decisions()) {
     const std::string kind = v1::InstanceDecision::Kind_Name(decision.kind());
-    Json each = {{"kind", absl::AsciiStrToLower(absl::StripPrefix(kind, "KIND_"))},
-                 {"summary", decision.summary()}};
-    if (!decision.author().empty()) each["author"] = decision.author();
-    if (!decision.reason().empty()) each["reason"] = decision.reason();
-    json["decisions"].push_back(std::move(each));
+    json->BeginObject().Name("kind").String(absl::AsciiStrToLower(absl::StripPrefix(kind, "KIND_")));
+    json.Field("summary", decision.summary());
+    WriteUnlessEmpty(json, "author", decision.author());
+    WriteUnlessEmpty(json, "reason", decision.reason());
+    json->EndObject();
   }
-  if (instance.check_status_size() > 0) {
-    json["checks"] = Json::array();
-    for (const v1::CheckStatus& check : instance.check_status()) {
-      Json each = {{"id", check.id()}, {"state", StateName(check.state())}};
-      if (!check.note().empty()) each["note"] = BytesToJson(check.note());
-      json["checks"].push_back(std::move(each));
-    }
+  if (!instance.decisions().empty()) json->EndList();
+  if (instance.check_status().empty()) return;
+  json->Name("checks").BeginList();
+  for (const v1::CheckStatus& check : instance.check_status()) {
+    json->BeginObject().Name("id").String(check.id()).Name("state").String(StateName(check.state()));
+    WriteUnlessEmpty(json, "note", check.note());
+    json->EndObject();
   }
-  json["generation"] = instance.generation();
-  json["create_revision"] = instance.create_revision();
-  json["mod_revision"] = instance.mod_revision();
-  return json;
+  json->EndList();
+}
+
+}  // namespace
+
+void WriteJson(JsonPrinter& json, const v1::Instance& instance) {
+  json->BeginObject().Name("namespace").String(instance.namespace_());
+  json->Name("service").String(instance.service()).Name("id").String(instance.id());
+  json.Field("address", instance.address());
+  json->Name("ports").BeginList();
+  for (const v1::Port& port : instance.ports()) {
+    json->BeginObject().Name("number").Number(port.number());
+    WriteUnlessEmpty(json, "name", port.name());
+    WriteUnlessEmpty(json, "protocol", port.protocol());
+    json->EndObject();
+  }
+  json->EndList();
+  WriteUnlessEmpty(json, "zone", instance.zone());
+  json->Name("weight").Number(WeightOf(instance)).Name("priority").Number(instance.priority());
+  WriteUnlessEmpty(json, "version", instance.version());
+  json->Name("tags").BeginList();
+  for (const std::string& tag : instance.tags()) json.Bytes(tag);
+  json->EndList().Name("metadata").BeginObject();
+  for (const auto& [key, value] : MetadataOf(instance)) json.Field(key, value);
+  json->EndObject().Name("ttl_s").Number(instance.ttl_s());
+  if (instance.remove_after_s() != 0) json->Name("remove_after_s").Number(instance.remove_after_s());
+  json.Field("state", StateName(instance.state()));
+  if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED)
+    json.Field("set_state", StateName(instance.set_state()));
+  if (instance.draining()) json->Name("draining").Bool(true);
+  if (instance.expired()) json->Name("expired").Bool(true);
+  WriteUnlessEmpty(json, "note", instance.note());
+  if (instance.held()) json->Name("held").Bool(true);
+  WriteDecisionsAndChecks(json, instance);
+  json->Name("generation").Number(instance.generation());
+  json->Name("create_revision").Number(instance.create_revision());
+  json->Name("mod_revision").Number(instance.mod_revision()).EndObject();
+}
+
+void WriteJson(JsonPrinter& json, const v1::InstanceChange& change) {
+  json->BeginObject().Name("type").String(change.removed() ? "removed" : "set").Name("instance");
+  WriteJson(json, change.instance());
+  json->EndObject();
+}
+
+Json ToJson(const v1::Instance& instance) {
+  std::stringstream text;
+  JsonPrinter(text).Element(instance);
+  return Json::parse(text);
 }
 
 Json ToJson(const v1::ServiceSummary& summary) {

@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/terminal/json.h"
+#include "client/terminal/json_printer.h"
 #include "proto/cairn/v1/registry.pb.h"
 
 namespace cairn::client {
@@ -39,7 +40,9 @@ absl::StatusOr<std::pair<std::string, std::string>> ParsePair(std::string_view t
 absl::StatusOr<uint32_t> ParseSeconds(std::string_view text);
 
 Json ToJson(const v1::RegistryHeader& header);
-Json ToJson(const v1::Instance& instance);
+void WriteJson(JsonPrinter& json, const v1::Instance& instance);
+void WriteJson(JsonPrinter& json, const v1::InstanceChange& change);
+Json ToJson(const v1::Instance& instance);  // too slow for a list
 Json ToJson(const v1::ServiceSummary& summary);
 Json ToJson(const v1::Subscriber& subscriber);
 

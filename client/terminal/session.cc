@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/endpoint.h"
 #include "client/error.h"
+#include "client/terminal/call_progress.h"
 #include "client/terminal/text.h"
 #include "common/message_text.h"
 #include "common/refused_part.h"
@@ -45,6 +46,11 @@ absl::StatusOr<std::unique_ptr<Session>> Session::Create(const GlobalOptions& op
   absl::StatusOr<absl::Duration> timeout = ParseTimeout(options.timeout);
   if (!timeout.ok()) return timeout.status();
   client_options.timeout = *timeout;
+  if (streams.err_is_terminal) {
+    client_options.on_call = [progress = std::make_shared<CallProgress>(streams.err)](bool has_begun) {
+      progress->OnCall(has_begun);
+    };
+  }
   absl::StatusOr<std::unique_ptr<Client>> client = Client::Create(client_options);
   if (!client.ok()) return client.status();
   return std::unique_ptr<Session>(new Session(*std::move(client), FormatOf(options), streams));

@@ -36,12 +36,13 @@ void Table::Print(std::ostream& out) const {
   for (const auto& row : rows_) {
     for (size_t i = 0; i < widths.size(); ++i) widths[i] = std::max(widths[i], Width(row[i]));
   }
+  std::string line;
   for (const auto& row : rows_) {
-    std::string line;
+    line.clear();
     for (size_t i = 0; i < row.size(); ++i) {
-      const std::string padding(widths[i] - Width(row[i]), ' ');
-      if (i > 0) line += "  ";
-      line += right_[i] ? padding + row[i] : row[i] + padding;
+      const size_t padding = widths[i] - Width(row[i]);
+      line.append((i > 0 ? 2 : 0) + (right_[i] ? padding : 0), ' ');
+      line.append(row[i]).append(right_[i] ? 0 : padding, ' ');
     }
     line.erase(line.find_last_not_of(' ') + 1);
     out << line << '\n';

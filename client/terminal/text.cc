@@ -1,5 +1,6 @@
 #include "client/terminal/text.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstddef>
@@ -37,6 +38,8 @@ void AppendEscaped(std::string* out, char c) {
 }
 
 std::string Escape(std::string_view bytes, bool quotes_too) {
+  if (std::ranges::all_of(bytes, [](char c) { return IsPrintableAscii(c) && c != '\\' && c != '"'; }))
+    return std::string(bytes);
   std::string out;
   out.reserve(bytes.size());
   while (!bytes.empty()) {

@@ -259,6 +259,7 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
   if (lacks_diagnosis && absl::IsPermissionDenied(session.client().Diagnose().status()))
     session.Note(
         "disks, clocks and the members' own findings were not checked: that needs the grant cluster read");
+  progress.Clear();  // The hashes take long, and their calls show the time.
   if (arguments.hash) CompareHashes(session, &facts);
   return facts;
 }

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <initializer_list>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -10,6 +11,8 @@
 #include "client/cli/arguments.h"
 #include "client/cli/keys/commands.h"
 #include "client/cli/keys/key_arguments.h"
+#include "client/terminal/key_json.h"
+#include "client/terminal/progress.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -75,7 +78,7 @@ int Put(Session& session, const PutArguments& arguments) {
   const auto response = session.client().Put(request);
   if (!response.ok()) return session.Fail(response.status());
   if (session.json()) {
-    session.PrintJson(ToJson(*response));
+    PrintKeyJson(session.out(), *response);
     return kExitOk;
   }
   session.out() << "put at revision " << response->header().revision() << '\n';
@@ -141,7 +144,7 @@ RangeRequest ToRequest(const GetArguments& arguments) {
 
 void PrintFound(Session& session, const GetArguments& arguments,
                 const etcdserverpb::RangeResponse& response) {
-  if (session.json()) return session.PrintJson(ToJson(response));
+  if (session.json()) return PrintKeyJson(session.out(), response);
   std::ostream& out = session.out();
   if (arguments.count_only) {
     out << response.count() << '\n';
@@ -226,32 +229,41 @@ int Ls(Session& session, const LsArguments& arguments) {
 
   // All pages show one revision.
   constexpr int64_t kPage = 50'000;
-  etcdserverpb::RangeResponse all;
-  for (int64_t listed = 0; listed == 0 || (all.more() && listed != arguments.limit);) {
+  std::optional<JsonPrinter> json;
+  Progress progress(session.progress_beside_output());
+  int64_t listed = 0, count = 0;
+  bool more = true;
+  while (listed == 0 || (more && listed != arguments.limit)) {
     request.set_limit(arguments.limit == 0 ? kPage : std::min(kPage, arguments.limit - listed));
-    auto page = session.client().Range(request);
-    if (!page.ok()) return session.Fail(page.status());
-    if (listed == 0) {
-      *all.mutable_header() = page->header();
-      all.set_count(page->count());
-      request.set_revision(page->header().revision());
+    const auto page = session.client().Range(request);
+    if (!page.ok()) {
+      json.reset();
+      progress.Clear();
+      return session.Fail(page.status());
     }
-    all.set_more(page->more());
+    if (listed == 0) {
+      count = page->count();
+      request.set_revision(page->header().revision());
+      if (session.json()) BeginRangeJson(json.emplace(session.out()), page->header());
+    }
+    more = page->more();
     if (page->kvs().empty()) break;
     listed += page->kvs_size();
     request.set_key(page->kvs().rbegin()->key() + '\0');
-    for (mvccpb::KeyValue& kv : *page->mutable_kvs()) {
-      if (session.json()) {
-        all.add_kvs()->Swap(&kv);
+    for (const mvccpb::KeyValue& kv : page->kvs()) {
+      if (json.has_value()) {
+        json->Element(kv);
       } else {
         session.out() << Printable(kv.key()) << '\n';
       }
     }
+    if (more) progress.Text(absl::StrCat("listed ", listed, " of ", count, " keys"));
   }
-  if (session.json()) {
-    session.PrintJson(ToJson(all));
-  } else if (all.more()) {
-    session.Note(absl::StrCat("these are the first ", arguments.limit, " of ", all.count(), " keys"));
+  progress.Clear();
+  if (json.has_value()) {
+    EndRangeJson(*json, more, count);
+  } else if (more) {
+    session.Note(absl::StrCat("these are the first ", arguments.limit, " of ", count, " keys"));
   }
   return kExitOk;
 }
@@ -290,7 +302,7 @@ int Del(Session& session, const DelArguments& arguments) {
   const auto response = session.client().DeleteRange(request);
   if (!response.ok()) return session.Fail(response.status());
   if (session.json()) {
-    session.PrintJson(ToJson(*response));
+    PrintKeyJson(session.out(), *response);
   } else {
     session.out() << "deleted " << response->deleted() << (response->deleted() == 1 ? " key\n" : " keys\n");
     if (response->prev_kvs_size() > 0) PrintPairs(session.out(), response->prev_kvs());

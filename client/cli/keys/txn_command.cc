@@ -64,7 +64,7 @@ int Txn(Session& session, std::vector<std::string> lines) {
   const auto response = session.client().Txn(*request);
   if (!response.ok()) return session.Fail(response.status());
   if (session.json()) {
-    session.PrintJson(ToJson(*response));
+    PrintKeyJson(session.out(), *response);
   } else {
     session.out() << (response->succeeded() ? "then" : "else") << ", at revision "
                   << response->header().revision() << '\n';

@@ -5,6 +5,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/keys/commands.h"
 #include "client/cli/keys/key_arguments.h"
+#include "client/terminal/key_json.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/text.h"
 #include "client/watcher.h"
@@ -50,7 +51,7 @@ int Watch(Session& session, const WatchArguments& arguments) {
     }
     seen += response->events_size();
     if (session.json()) {
-      session.PrintJson(ToJson(*response));
+      PrintKeyJson(session.out(), *response);
     } else if (response->events().empty()) {
       session.out() << response->header().revision() << "  progress\n";
     } else {

@@ -91,9 +91,11 @@ int FindAtAddress(Session& session, const FindArguments& arguments) {
     if (has_port) instances.push_back(instance);
   }
   if (session.json()) {
-    Json list = Json::array();
-    for (const v1::Instance& instance : instances) list.push_back(ToJson(instance));
-    session.PrintJson({{"header", ToJson(found->header())}, {"instances", std::move(list)}});
+    JsonPrinter json(session.out());
+    json->BeginObject();
+    json.Tree("header", ToJson(found->header()));
+    json.List("instances", instances);
+    json->EndObject();
   } else if (instances.empty()) {
     session.Note(absl::StrCat("no service that you may read has an instance at ",
                               Printable(arguments.address),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -88,17 +89,18 @@ int Discover(Session& session, const DiscoverArguments& arguments) {
     if (!age.ok()) return session.FailUsage(age.status());
     request.mutable_read()->set_max_age_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(*age)));
   }
-  const auto response = RegistryClient(session.client()).Discover(request);
+  auto response = RegistryClient(session.client()).Discover(request);
   if (!response.ok()) return session.Fail(response.status());
   if (session.json()) {
-    Json instances = Json::array();
-    for (const v1::Instance& instance : response->instances()) instances.push_back(ToJson(instance));
-    session.PrintJson({{"header", ToJson(response->header())},
-                       {"instances", std::move(instances)},
-                       {"more", response->more()},
-                       {"degraded", response->degraded()}});
+    JsonPrinter json(session.out());
+    json->BeginObject();
+    json.Tree("header", ToJson(response->header()));
+    json.List("instances", response->instances());
+    json->Name("more").Bool(response->more()).Name("degraded").Bool(response->degraded()).EndObject();
   } else {
-    PrintInstances(session.out(), {response->instances().begin(), response->instances().end()});
+    auto& instances = *response->mutable_instances();
+    PrintInstances(session.out(),
+                   {std::make_move_iterator(instances.begin()), std::make_move_iterator(instances.end())});
     if (response->degraded()) {
       session.Note(
           "degraded: too many of its instances failed at once, those that are held are shown as they were");
@@ -179,15 +181,11 @@ struct ServiceWatchArguments {
 
 void PrintUpdate(Session& session, const ServiceUpdate& update) {
   if (session.json()) {
-    Json changes = Json::array();
-    for (const v1::InstanceChange& change : update.changes) {
-      changes.push_back(
-          {{"type", change.removed() ? "removed" : "set"}, {"instance", ToJson(change.instance())}});
-    }
-    Json json = {{"revision", update.revision}, {"full_state", update.full_state}};
-    if (update.reset) json["reset"] = true;
-    json["changes"] = std::move(changes);
-    session.PrintJson(json);
+    JsonPrinter json(session.out());
+    json->BeginObject().Name("revision").Number(update.revision).Name("full_state").Bool(update.full_state);
+    if (update.reset) json->Name("reset").Bool(true);
+    json.List("changes", update.changes);
+    json->EndObject();
   } else if (update.full_state) {
     session.out() << update.revision << "  " << update.changes.size()
                   << (update.reset ? " instances, all there are now (what changed since is no longer known)\n"
