@@ -5,7 +5,7 @@ set(cairn_precompiled client)
 cairn_library(cairn_client WARM
   SOURCES backoff.cc balancer.cc client.cc client_cluster.cc config_client.cc config_follower.cc config_snapshot.cc
           config_watcher.cc credential_files.cc endpoint.cc endpoint_pool.cc error.cc homecoming.cc
-          lease_keeper.cc login.cc
+          instance_set.cc lease_keeper.cc login.cc
           registration_keeper.cc registry_client.cc registry_watcher.cc resuming_stream.cc service_resolver.cc
           service_snapshot.cc snapshot_envelope.cc watcher.cc
   LINK cairn_balance cairn_common cairn_durable_file cairn_proto_grpc cairn_x509 PkgConfig::XXHASH)

@@ -37,26 +37,29 @@ bool SpeaksAgainstInstance(const absl::Status& status) {
   }
 }
 
-bool IdBefore(const v1::Instance& instance, std::string_view id) { return instance.id() < id; }
-
 }  // namespace
 
 Balancer::Choice::Choice(Balancer* balancer, std::shared_ptr<const ServiceState> state, size_t index,
                          std::string target)
-    : balancer_(balancer), state_(std::move(state)), index_(index), target_(std::move(target)) {}
+    : balancer_(balancer),
+      state_(std::move(state)),
+      index_(index),
+      instance_(&state_->instances[index]),
+      target_(std::move(target)) {}
 
 Balancer::Choice::Choice(Choice&& other) noexcept
     : balancer_(std::exchange(other.balancer_, nullptr)),
       state_(std::move(other.state_)),
       index_(other.index_),
+      instance_(other.instance_),
       target_(std::move(other.target_)) {}
 
 Balancer::Choice::~Choice() {
-  if (balancer_ != nullptr) balancer_->End(instance().id(), std::nullopt);
+  if (balancer_ != nullptr) balancer_->End(*this, std::nullopt);
 }
 
 void Balancer::Choice::Report(bool success) {
-  if (balancer_ != nullptr) std::exchange(balancer_, nullptr)->End(instance().id(), success);
+  if (balancer_ != nullptr) std::exchange(balancer_, nullptr)->End(*this, success);
 }
 
 Balancer::Balancer(ServiceResolver& resolver, BalancerOptions options)
@@ -71,7 +74,7 @@ absl::StatusOr<Balancer::Choice> Balancer::Pick(const Request& request) {
   Refresh();
   std::vector<size_t> avoid;
   for (const std::string& id : request.avoid) {
-    if (const std::optional<size_t> index = Find(id)) avoid.push_back(*index);
+    if (const std::optional<size_t> index = state_->instances.IndexOf(id)) avoid.push_back(*index);
   }
   balance::PickContext context{.zone = options_.zone, .outstanding = outstanding_, .avoid = avoid};
   if (!request.key.empty()) context.hash = balance::HashOf(request.key);
@@ -112,12 +115,15 @@ void Balancer::Refresh() {
   std::shared_ptr<const ServiceState> state = resolver_.state();
   bool changed = false;
   if (state != state_) {
-    std::vector<uint32_t> outstanding;
+    std::vector<uint32_t> outstanding(state->instances.size());
     std::vector<std::string> usable;
     for (const v1::Instance& instance : state->instances) {
-      const std::optional<size_t> before = state_ == nullptr ? std::nullopt : Find(instance.id());
-      outstanding.push_back(before.has_value() ? outstanding_[*before] : 0);
       if (IsUsable(instance)) usable.push_back(instance.id());
+    }
+    for (size_t before = 0; before < outstanding_.size(); ++before) {
+      if (outstanding_[before] == 0) continue;
+      if (const auto index = state->instances.IndexOf(state_->instances[before].id()))
+        outstanding[*index] = outstanding_[before];
     }
     state_ = std::move(state);
     outstanding_ = std::move(outstanding);
@@ -132,7 +138,9 @@ void Balancer::Refresh() {
 }
 
 bool Balancer::IsUsable(const v1::Instance& instance) const {
-  return IsHealthy(instance) && TargetOf(instance, options_.port_name).ok();
+  return IsHealthy(instance) &&
+         (options_.port_name.empty() ||
+          std::ranges::count(instance.ports(), options_.port_name, &v1::Port::name) > 0);
 }
 
 void Balancer::RebuildCandidates() {
@@ -149,16 +157,12 @@ void Balancer::RebuildCandidates() {
   picker_->Update(candidates);
 }
 
-std::optional<size_t> Balancer::Find(std::string_view id) const {
-  const auto found = std::lower_bound(state_->instances.begin(), state_->instances.end(), id, IdBefore);
-  if (found == state_->instances.end() || found->id() != id) return std::nullopt;
-  return static_cast<size_t>(found - state_->instances.begin());
-}
-
-void Balancer::End(const std::string& id, std::optional<bool> success) {
+void Balancer::End(const Choice& choice, std::optional<bool> success) {
+  const std::string& id = choice.instance().id();
   const std::lock_guard lock(mutex_);
   // It may have gone meanwhile, and come back.
-  if (const auto index = Find(id); index.has_value() && outstanding_[*index] > 0) --outstanding_[*index];
+  const std::optional<size_t> index = choice.state_ == state_ ? choice.index_ : state_->instances.IndexOf(id);
+  if (index.has_value() && outstanding_[*index] > 0) --outstanding_[*index];
   if (success.has_value() && outliers_.Report(id, *success, options_.clock())) {
     next_advance_ = outliers_.next_change();
     RebuildCandidates();

@@ -55,7 +55,7 @@ class Balancer {
     Choice& operator=(Choice&&) = delete;
     ~Choice();
 
-    const v1::Instance& instance() const { return state_->instances[index_]; }
+    const v1::Instance& instance() const { return *instance_; }
     const std::string& target() const { return target_; }  // "host:port"
     // How it went, once.
     void Report(bool success);
@@ -66,6 +66,7 @@ class Balancer {
     Balancer* balancer_;  // null: it has ended
     std::shared_ptr<const ServiceState> state_;
     size_t index_;
+    const v1::Instance* instance_;
     std::string target_;
   };
 
@@ -97,9 +98,7 @@ class Balancer {
   // Healthy, and has the wanted port.
   bool IsUsable(const v1::Instance& instance) const;
   void RebuildCandidates() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // The position of an instance in the list as it is now.
-  std::optional<size_t> Find(std::string_view id) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void End(const std::string& id, std::optional<bool> success);
+  void End(const Choice& choice, std::optional<bool> success);
   absl::Status NobodyToPick() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   ServiceResolver& resolver_;

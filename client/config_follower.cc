@@ -90,7 +90,6 @@ ConfigFollower::ConfigFollower(Client& client, ConfigFollowerOptions options)
     } else if (!absl::IsNotFound(snapshot.status())) {
       snapshot_status_ = snapshot.status();
     }
-    keeper_ = std::thread([this] { KeepSnapshot(); });
   }
   if (!options_.client.id().empty()) reporter_ = std::thread([this] { SendReports(); });
   applier_ = std::thread([this] { ApplyPending(); });
@@ -107,13 +106,7 @@ ConfigFollower::~ConfigFollower() {
   watcher_.Cancel();
   follower_.join();
   applier_.join();
-  {
-    const std::lock_guard lock(mutex_);
-    settled_ = true;
-  }
-  changed_.notify_all();
   if (reporter_.joinable()) reporter_.join();
-  if (keeper_.joinable()) keeper_.join();
 }
 
 v1::WatchConfigRequest ConfigFollower::Watch() const {
@@ -256,7 +249,12 @@ void ConfigFollower::ApplyPending() {
   for (std::shared_ptr<const Configuration> unavailable;;) {
     const auto is_due = [this] { return stopping_ || pending_ != nullptr; };
     if (unavailable == nullptr) {
-      changed_.wait(lock, is_due);
+      while (!changed_.wait_for(lock, kSnapshotRefresh, is_due)) {
+        // What was from the file, or is not known to be current, is not written: its time would be wrong.
+        if (state_->source == Configuration::Source::kCluster && !unknown_since_.has_value() &&
+            watcher_.silence() == absl::ZeroDuration())
+          WriteSnapshot(lock);
+      }
     } else if (!changed_.wait_for(lock, absl::ToChronoMicroseconds(std::min(options_.retry, kLongestWait)),
                                   is_due)) {
       pending_ = unavailable;
@@ -279,12 +277,13 @@ void ConfigFollower::ApplyPending() {
     report.set_reason(Reason(said));
     if (needs_restart) report.set_needs_restart(true);
     lock.lock();
-    applying_ = false;
-    if (is_silenced_ && !answer.ok()) continue;
     if (answer.ok()) {
       state_ = next;
-      unsaved_ = true;
+      // A rollout goes on after the report, so a restart during an outage must find that release in the file.
+      WriteSnapshot(lock);
     }
+    applying_ = false;
+    if (is_silenced_ && !answer.ok()) continue;
     unavailable = absl::IsUnavailable(answer) ? next : nullptr;
     answer_ = absl::Status(answer.code(), next->LoggableReason(std::string(answer.message())));
     report_ = std::move(report);
@@ -376,31 +375,19 @@ void ConfigFollower::SendReports() {
 
 // --- The file ---
 
-void ConfigFollower::KeepSnapshot() {
-  std::unique_lock lock(mutex_);
-  for (bool last = false; !last;) {
-    changed_.wait_for(lock, kSnapshotRefresh, [this] { return settled_ || unsaved_; });
-    // What was from the file, or is not known to be current, is not written: its time would be wrong.
-    const bool current =
-        state_->source == Configuration::Source::kCluster &&
-        (unsaved_ || (watcher_.silence() == absl::ZeroDuration() && !unknown_since_.has_value()));
-    last = settled_;
-    if (!current) continue;
-    unsaved_ = false;
-    const std::shared_ptr<const Configuration> state = state_;
-    lock.unlock();
-    absl::Status written =
-        WriteConfigSnapshot(options_.snapshot_file, {.name_space = options_.name_space,
-                                                     .version = state->version,
-                                                     .release = state->release,
-                                                     .revision = state->revision,
-                                                     .items = state->items,
-                                                     .known_at = absl::Now() - watcher_.silence()});
-    lock.lock();
-    snapshot_status_ = std::move(written);
-    changed_.notify_all();
-    if (!last) changed_.wait_for(lock, kSnapshotPause, [this] { return settled_; });
-  }
+void ConfigFollower::WriteSnapshot(std::unique_lock<std::mutex>& lock) {
+  if (options_.snapshot_file.empty()) return;
+  const std::shared_ptr<const Configuration> state = state_;
+  lock.unlock();
+  absl::Status written =
+      WriteConfigSnapshot(options_.snapshot_file, {.name_space = options_.name_space,
+                                                   .version = state->version,
+                                                   .release = state->release,
+                                                   .revision = state->revision,
+                                                   .items = state->items,
+                                                   .known_at = absl::Now() - watcher_.silence()});
+  lock.lock();
+  snapshot_status_ = std::move(written);
 }
 
 }  // namespace cairn::client

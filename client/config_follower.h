@@ -1,6 +1,6 @@
 // What a service runs on: follows its configuration, puts each one to the service, tells the cluster whether
 // it was taken, and goes on with the last one while the cluster is away. With a file, also over a restart of
-// this process: the file is read at the start, and written whenever something has changed.
+// this process: the file is read at the start, and written before a release is reported as applied.
 //
 //   ConfigFollowerOptions options;
 //   options.name_space = "acme/prod/shop";
@@ -152,7 +152,7 @@ class ConfigFollower {
   void SetWatchStatus(const absl::Status& status);
   void ApplyPending();
   void SendReports();
-  void KeepSnapshot();
+  void WriteSnapshot(std::unique_lock<std::mutex>& lock);  // unlocks meanwhile
   void Take(ConfigUpdate update);
   bool KeepsRelease(const ConfigUpdate& update);
   void OnOpened();
@@ -185,15 +185,12 @@ class ConfigFollower {
   uint64_t report_number_ ABSL_GUARDED_BY(mutex_) = 0;          // counts what there is to send
   uint64_t report_counted_ ABSL_GUARDED_BY(mutex_) = 0;         // the last of them that a member has counted
   absl::Status report_status_ ABSL_GUARDED_BY(mutex_);
-  bool unsaved_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
-  bool settled_ ABSL_GUARDED_BY(mutex_) = false;  // stopping, and `apply` has returned: the state is the last
 
   // Last: they use all of the above.
   std::thread follower_;
   std::thread applier_;
   std::thread reporter_;  // only if there is an id
-  std::thread keeper_;    // of the file; only if there is one
 };
 
 }  // namespace cairn::client

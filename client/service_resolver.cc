@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -10,6 +11,15 @@
 #include "client/snapshot_envelope.h"
 
 namespace cairn::client {
+namespace {
+
+// The file rests after each write, and a long list longer. Writing then takes a small share of the CPU.
+std::chrono::microseconds PauseAfterWriting(size_t instances) {
+  return std::chrono::microseconds(std::max<size_t>(500'000, 500 * instances));
+}
+
+}  // namespace
+
 absl::StatusOr<std::unique_ptr<ServiceResolver>> ServiceResolver::Start(Client& client,
                                                                         ServiceResolverOptions options) {
   if (options.service.empty()) return absl::InvalidArgumentError("a resolver needs the name of a service");
@@ -44,6 +54,12 @@ ServiceResolver::~ServiceResolver() {
   }
   changed_.notify_all();
   follower_.join();
+  {
+    const std::lock_guard lock(mutex_);
+    settled_ = true;
+  }
+  changed_.notify_all();
+  stopped_.notify_all();
   if (keeper_.joinable()) keeper_.join();
 }
 
@@ -137,35 +153,38 @@ bool ServiceResolver::UpdateLost(const ServiceUpdate& update) {
   const bool has_gone_back = update.full_state && update.revision < last_revision_;
   last_revision_ = update.revision;
   if (has_gone_back) {
-    for (const v1::Instance& instance : state_->instances) lost_.emplace(instance.id(), instance);
+    lost_ = state_->instances;
     if (!lost_at_.has_value()) lost_at_ = absl::Now();
   }
   if (!lost_at_.has_value()) return false;
-  for (const v1::InstanceChange& change : update.changes) lost_.erase(change.instance().id());
+  for (const v1::InstanceChange& change : update.changes) lost_.Erase(change.instance().id());
   if (!lost_.empty() && absl::Now() < *lost_at_ + options_.keep_lost_for) return false;
-  lost_.clear();
+  lost_ = {};
   lost_at_.reset();
   return true;
 }
 
 void ServiceResolver::Apply(ServiceUpdate update) {
   const bool drops_lost = UpdateLost(update);
-  if (update.full_state) instances_.clear();
+  std::vector<v1::Instance> all;
   for (v1::InstanceChange& change : update.changes) {
-    const std::string id = change.instance().id();
     if (change.removed()) {
-      instances_.erase(id);
+      instances_.Erase(change.instance().id());
+    } else if (update.full_state) {
+      all.push_back(std::move(*change.mutable_instance()));
     } else {
-      instances_[id] = std::move(*change.mutable_instance());
+      instances_.Put(std::move(*change.mutable_instance()));
     }
   }
+  if (update.full_state) instances_ = InstanceSet(std::move(all));
   if (!update.full_state && update.changes.empty() && !drops_lost) return;  // progress
   auto state = std::make_shared<ServiceState>();
   state->source = ServiceState::Source::kCluster;
   state->revision = update.revision;
-  for (const auto& [id, instance] : instances_) state->instances.push_back(instance);
-  for (const auto& [id, instance] : lost_) state->instances.push_back(instance);
-  if (!lost_.empty()) std::ranges::sort(state->instances, {}, &v1::Instance::id);
+  state->instances = lost_.empty() ? instances_ : lost_;
+  if (!lost_.empty()) {
+    for (const v1::Instance& instance : instances_) state->instances.Put(instance);
+  }
   {
     const std::lock_guard lock(mutex_);
     state_ = state;
@@ -178,11 +197,11 @@ void ServiceResolver::Apply(ServiceUpdate update) {
 void ServiceResolver::KeepSnapshot() {
   std::unique_lock lock(mutex_);
   for (bool last = false; !last;) {
-    changed_.wait_for(lock, kSnapshotRefresh, [this] { return stopping_ || unsaved_; });
+    changed_.wait_for(lock, kSnapshotRefresh, [this] { return settled_ || unsaved_; });
     // What was from the file, or is not known to be current, is not written: its time would be wrong.
     const bool current = state_->source == ServiceState::Source::kCluster && !lost_at_.has_value() &&
                          (unsaved_ || watcher_.silence() == absl::ZeroDuration());
-    last = stopping_;
+    last = settled_;
     unsaved_ = false;
     if (!current) continue;
     const std::shared_ptr<const ServiceState> state = state_;
@@ -194,7 +213,8 @@ void ServiceResolver::KeepSnapshot() {
     lock.lock();
     snapshot_status_ = std::move(written);
     changed_.notify_all();
-    if (!last) changed_.wait_for(lock, kSnapshotPause, [this] { return stopping_; });
+    if (!last)
+      stopped_.wait_for(lock, PauseAfterWriting(state->instances.size()), [this] { return settled_; });
   }
 }
 

@@ -1,6 +1,6 @@
 // Knows which instances a service has: follows it by a watch, and goes on with what it knows while the
 // cluster is away. With a file, also over a restart of this process: the file is read at the start, and
-// written whenever something has changed.
+// written in the background after changes, and by the destructor.
 //
 //   auto resolver = ServiceResolver::Start(client, {.service = "compute", .snapshot_file = "compute.cairn"});
 //   if (!resolver.ok()) return resolver.status();
@@ -21,18 +21,17 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/instance_set.h"
 #include "client/registry_watcher.h"
 #include "client/service_snapshot.h"
 
@@ -46,7 +45,7 @@ struct ServiceState {
   };
   Source source = Source::kNone;
   int64_t revision = 0;
-  std::vector<v1::Instance> instances;  // ordered by id; of every state, healthy or not
+  InstanceSet instances;  // of every state, healthy or not
 };
 
 struct ServiceResolverOptions {
@@ -107,8 +106,9 @@ class ServiceResolver {
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
-  std::map<std::string, v1::Instance> instances_;  // of the following thread alone
-  std::map<std::string, v1::Instance> lost_;       // the same
+  std::condition_variable stopped_;  // ends the pause of the file, which a change must not wake
+  InstanceSet instances_;            // of the following thread alone
+  InstanceSet lost_;                 // the same
   int64_t last_revision_ ABSL_GUARDED_BY(mutex_) = 0;
   std::optional<absl::Time> lost_at_ ABSL_GUARDED_BY(mutex_);  // set while `lost_` has instances
   std::shared_ptr<const ServiceState> state_ ABSL_GUARDED_BY(mutex_);
@@ -117,6 +117,7 @@ class ServiceResolver {
   absl::Status snapshot_status_ ABSL_GUARDED_BY(mutex_);
   bool unsaved_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool settled_ ABSL_GUARDED_BY(mutex_) = false;  // The watch has ended, so the state is the last one.
 
   // Last: they use all of the above.
   std::thread follower_;

@@ -7,11 +7,11 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/instance_set.h"
 #include "proto/cairn/v1/registry.pb.h"
 
 namespace cairn::client {
@@ -19,7 +19,7 @@ namespace cairn::client {
 struct ServiceSnapshot {
   v1::DiscoverRequest what;  // namespace, service and selector
   int64_t revision = 0;
-  std::vector<v1::Instance> instances;
+  InstanceSet instances;
   absl::Time known_at;  // when this was last known to be so, by the wall clock
 };
 

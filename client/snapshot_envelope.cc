@@ -46,6 +46,7 @@ absl::Status DamagedSnapshot(const std::string& path, std::string_view why) {
 absl::Status WriteSnapshotEnvelope(const std::string& path, const SnapshotFormat& format,
                                    const SnapshotEnvelope& envelope) {
   std::string body;
+  body.reserve(2 * sizeof(uint64_t) + envelope.what.size() + envelope.content.size());
   Append<int64_t>(&body, absl::ToUnixMillis(envelope.known_at));
   Append<uint64_t>(&body, envelope.what.size());
   body += envelope.what;
@@ -54,11 +55,10 @@ absl::Status WriteSnapshotEnvelope(const std::string& path, const SnapshotFormat
   Append<uint32_t>(&bytes, format.version);
   Append<uint32_t>(&bytes, 0);
   Append<uint64_t>(&bytes, XXH3_64bits(body.data(), body.size()));
-  bytes += body;
 
   StagedFile file(path);
   if (!file.Create(path + ".new", O_WRONLY | O_TRUNC)) return ErrorOf("cannot create", file.name());
-  if (!file.Write(bytes)) return ErrorOf("cannot write", file.name());
+  if (!file.Write(bytes) || !file.Write(body)) return ErrorOf("cannot write", file.name());
   if (!file.Sync()) return ErrorOf("cannot sync", file.name());
   if (!file.Close()) return ErrorOf("cannot close", file.name());
   if (file.Commit()) return absl::OkStatus();

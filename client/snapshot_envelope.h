@@ -32,8 +32,6 @@ struct SnapshotEnvelope {
 
 // Without a change the file is written again this often, so that its time tells how old it really is.
 inline constexpr std::chrono::minutes kSnapshotRefresh{1};
-// Changes that come close together share a write.
-inline constexpr std::chrono::milliseconds kSnapshotPause{200};
 
 // Also syncs the file and its directory. The file is readable by its owner alone.
 absl::Status WriteSnapshotEnvelope(const std::string& path, const SnapshotFormat& format,

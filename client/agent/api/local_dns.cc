@@ -17,6 +17,8 @@ namespace {
 server::DnsServerOptions DnsLimits() { return {.answers_per_second = 1000, .max_connections = 128}; }
 // An accept fails when no descriptor is free, and an immediate retry would spin.
 constexpr std::chrono::milliseconds kDnsAcceptPause{100};
+// Keeps the count of all changes apart from the versions of single services.
+constexpr uint64_t kAnyService = uint64_t{1} << 63U;
 
 server::DnsResponderOptions ResponderOptionsOf(const DnsConfig& config) {
   server::DnsResponderOptions options;
@@ -106,7 +108,10 @@ bool LocalDns::Knows(const server::DnsSubject& subject) const {
 }
 
 LocalDns::Version LocalDns::VersionOf(const std::string& name_space, const std::string& service) const {
-  return {changes_, consul_ == nullptr ? 0 : consul_->Find({name_space, service}).version};
+  const std::shared_ptr<const client::ServiceState> state = watched_.StateOf({name_space, service});
+  const uint64_t watched =
+      service.empty() || state == nullptr ? kAnyService | changes_ : state->instances.version();
+  return {watched, consul_ == nullptr ? 0 : consul_->Find({name_space, service}).version};
 }
 
 void LocalDns::Visit(const std::string& name_space, const std::string& service, const Visitor& visit) const {

@@ -30,7 +30,7 @@ class LocalDns final : private server::DnsSource {
 
   // UNAVAILABLE if the port cannot be used.
   absl::Status Listen();
-  // Drops the answers that the responder keeps.
+  // Drops the kept answers that are not about one watched service.
   void NoteChange() { ++changes_; }
 
  private:

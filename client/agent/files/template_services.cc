@@ -77,7 +77,7 @@ std::string NameInWarning(const v1::Instance& instance) {
   return absl::StrCat("instance ", instance.id(), " of ", instance.service());
 }
 
-ServiceSections SectionsOf(const std::string& service, const std::vector<v1::Instance>& all,
+ServiceSections SectionsOf(const std::string& service, const client::InstanceSet& all,
                            const InstanceMarkers& markers, std::set<std::string>* warnings) {
   std::vector<const v1::Instance*> usable;
   meaning::BestRank best;

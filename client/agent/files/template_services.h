@@ -14,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/agent/shared/settings.h"
+#include "client/instance_set.h"
 #include "proto/cairn/v1/registry.pb.h"
 
 namespace cairn::agent {
@@ -67,7 +68,7 @@ struct ServiceSections {
 };
 // `service` is the name in the template. `warnings` gets a sentence for each instance whose address is
 // unusable, and one if a standby looks like the other instances.
-ServiceSections SectionsOf(const std::string& service, const std::vector<v1::Instance>& all,
+ServiceSections SectionsOf(const std::string& service, const client::InstanceSet& all,
                            const InstanceMarkers& markers, std::set<std::string>* warnings);
 
 std::string NameInWarning(const v1::Instance& instance);

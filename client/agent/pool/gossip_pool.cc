@@ -93,7 +93,7 @@ std::shared_ptr<const client::ServiceState> GossipPool::StateOf(const WatchConfi
   const Service& service = found->second;
   if (service.state == nullptr) {
     service.state = std::make_shared<client::ServiceState>(
-        client::ServiceState{no_instances_->source, 0, InstancesOf(name, service)});
+        client::ServiceState{no_instances_->source, 0, client::InstanceSet(InstancesOf(name, service))});
   }
   return service.state;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "client/registry_client.h"
 
@@ -13,11 +14,6 @@ bool HasSameTarget(const v1::Instance& one, const v1::Instance& other) {
 }
 
 }  // namespace
-
-const v1::Instance* FindById(const std::vector<v1::Instance>& instances, const std::string& id) {
-  const auto found = std::ranges::lower_bound(instances, id, {}, &v1::Instance::id);
-  return found != instances.end() && found->id() == id ? &*found : nullptr;
-}
 
 void SetHealth(v1::Instance& instance, v1::InstanceState state, const std::string& note, bool held) {
   instance.set_state(state);
@@ -35,21 +31,20 @@ std::optional<v1::InstanceState> ImposedStateOf(const v1::Instance& registered) 
 
 void GossipFallback::NoteOwners(const Instances& cached, const Instances& gossiped) {
   std::erase_if(owned_, [&cached](const auto& each) {
-    const v1::Instance* instance = FindById(cached, each.first);
+    const v1::Instance* instance = cached.Find(each.first);
     return instance == nullptr || instance->generation() != each.second;
   });
   for (const v1::Instance& each : gossiped) {
-    if (const v1::Instance* instance = FindById(cached, each.id()))
-      owned_[each.id()] = instance->generation();
+    if (const v1::Instance* instance = cached.Find(each.id())) owned_[each.id()] = instance->generation();
   }
 }
 
 GossipFallback::Instances GossipFallback::Merge(const Instances& cached, const Instances& gossiped,
                                                 bool may_add) const {
-  Instances merged = cached;
+  std::vector<v1::Instance> merged(cached.begin(), cached.end());
   for (v1::Instance& instance : merged) {
     if (ImposedStateOf(instance) || !owned_.contains(instance.id())) continue;
-    const v1::Instance* current = FindById(gossiped, instance.id());
+    const v1::Instance* current = gossiped.Find(instance.id());
     if (current == nullptr) {
       SetHealth(instance, v1::INSTANCE_STATE_CRITICAL, "its agent no longer announces it", /*held=*/false);
     } else if (HasSameTarget(instance, *current)) {
@@ -63,18 +58,17 @@ GossipFallback::Instances GossipFallback::Merge(const Instances& cached, const I
     }
   }
   for (const v1::Instance& instance : gossiped) {
-    if (may_add && FindById(cached, instance.id()) == nullptr) merged.push_back(instance);
+    if (may_add && cached.Find(instance.id()) == nullptr) merged.push_back(instance);
   }
-  std::ranges::sort(merged, {}, &v1::Instance::id);
   // Gossip does not know of the instances that no agent owns, so it may hold others beside them.
   if (std::ranges::none_of(merged,
                            [](const v1::Instance& each) { return client::IsHealthy(each) && !each.held(); }))
-    return merged;
+    return Instances(std::move(merged));
   for (v1::Instance& instance : merged) {
     if (instance.held())
       SetHealth(instance, v1::INSTANCE_STATE_CRITICAL, "its agent does not answer", /*held=*/false);
   }
-  return merged;
+  return Instances(std::move(merged));
 }
 
 }  // namespace cairn::agent

@@ -9,24 +9,20 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
+#include "client/instance_set.h"
 #include "proto/cairn/v1/registry.pb.h"
 
 namespace cairn::agent {
-
-// `instances` is ordered by id. Returns nullptr if none has this id.
-const v1::Instance* FindById(const std::vector<v1::Instance>& instances, const std::string& id);
 
 void SetHealth(v1::Instance& instance, v1::InstanceState state, const std::string& note, bool held);
 
 // Returns the state that a drain or an operator has given the instance. It overrides all checks.
 std::optional<v1::InstanceState> ImposedStateOf(const v1::Instance& registered);
 
-// All lists are ordered by id.
 class GossipFallback {
  public:
-  using Instances = std::vector<v1::Instance>;
+  using Instances = client::InstanceSet;
 
   // Remembers which instances belong to an agent. Call it after each change of either list, also while the
   // cluster answers.

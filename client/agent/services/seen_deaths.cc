@@ -131,8 +131,7 @@ void SeenDeaths::Add(const v1::Instance& instance, bool met_outage) {
     ++version_;
 }
 
-void SeenDeaths::Adopt(const std::vector<v1::Instance>& cached, const std::vector<v1::Instance>& gossiped,
-                       bool is_away) {
+void SeenDeaths::Adopt(const client::InstanceSet& cached, const client::InstanceSet& gossiped, bool is_away) {
   if (is_away) {
     for (const auto& [key, agents] : pool_.announced_deaths()) {
       if (heard_.size() < kMostDeaths) heard_.insert(key);
@@ -142,7 +141,7 @@ void SeenDeaths::Adopt(const std::vector<v1::Instance>& cached, const std::vecto
   for (const v1::Instance& instance : cached) {
     const uint64_t key = KeyOfDeath(instance);
     if (!heard_.contains(key)) continue;
-    const v1::Instance* current = FindById(gossiped, instance.id());
+    const v1::Instance* current = gossiped.Find(instance.id());
     if (current == nullptr || KeyOfDeath(*current) != key || !IsAlive(*current))
       Add(instance, /*met_outage=*/true);
   }
@@ -166,16 +165,18 @@ void SeenDeaths::ChooseAnnounced() {
   }
 }
 
-std::optional<std::vector<v1::Instance>> SeenDeaths::Correct(const std::vector<v1::Instance>& listed,
-                                                             bool is_current) const {
-  std::optional<std::vector<v1::Instance>> corrected;
-  for (size_t i = 0; i < listed.size() && !deaths_.empty(); ++i) {
-    if (!client::IsHealthy(listed[i]) || ImposedStateOf(listed[i])) continue;
-    const auto death = deaths_.find(KeyOfDeath(listed[i]));
+std::optional<client::InstanceSet> SeenDeaths::Correct(const client::InstanceSet& listed,
+                                                       bool is_current) const {
+  std::optional<client::InstanceSet> corrected;
+  if (deaths_.empty()) return corrected;
+  for (const v1::Instance& instance : listed) {
+    if (!client::IsHealthy(instance) || ImposedStateOf(instance)) continue;
+    const auto death = deaths_.find(KeyOfDeath(instance));
     if (death == deaths_.end() || (is_current && !death->second.met_outage)) continue;
     if (!corrected) corrected = listed;
-    SetHealth((*corrected)[i], v1::INSTANCE_STATE_CRITICAL, "gossip has shown it as failed or gone",
-              /*held=*/false);
+    v1::Instance dead = instance;
+    SetHealth(dead, v1::INSTANCE_STATE_CRITICAL, "gossip has shown it as failed or gone", /*held=*/false);
+    corrected->Put(std::move(dead));
   }
   return corrected;
 }

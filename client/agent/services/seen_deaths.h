@@ -34,13 +34,11 @@ class SeenDeaths {
   void Tick(bool registry_is_away, gossip::Millis now);
   // Believes what other agents have said about these instances during an outage. What they say at other times
   // does not count, because every holder of the key can announce deaths.
-  void Adopt(const std::vector<v1::Instance>& cached, const std::vector<v1::Instance>& gossiped,
-             bool is_away);
+  void Adopt(const client::InstanceSet& cached, const client::InstanceSet& gossiped, bool is_away);
 
   // Returns `listed` with the dead instances as critical, or nullopt if it shows none of them as healthy. A
   // current list of the registry is corrected only for the deaths that an outage has hidden from it.
-  std::optional<std::vector<v1::Instance>> Correct(const std::vector<v1::Instance>& listed,
-                                                   bool is_current) const;
+  std::optional<client::InstanceSet> Correct(const client::InstanceSet& listed, bool is_current) const;
 
   // Rises whenever Correct may give another result.
   uint64_t version() const { return version_; }

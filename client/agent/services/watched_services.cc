@@ -167,7 +167,7 @@ bool WatchedServices::UpdateFallback(const WatchConfig& watch, Followed& followe
   } else if (!is_new) {
     return false;
   }
-  std::optional<std::vector<v1::Instance>> instances =
+  std::optional<client::InstanceSet> instances =
       deaths_->Correct(cached->instances, !is_away && cached->source == ServiceState::Source::kCluster);
   if (falls_back)
     instances =
@@ -190,8 +190,7 @@ void WatchedServices::ImposeStates(std::vector<v1::Instance>& own) const {
     const auto followed = followed_.find({instance.namespace_(), instance.service()});
     if (followed == followed_.end() || instance.state() == v1::INSTANCE_STATE_DRAINING) continue;
     const std::shared_ptr<const ServiceState> state = followed->second.resolver->state();
-    const auto registered = std::ranges::lower_bound(state->instances, instance.id(), {}, &v1::Instance::id);
-    if (registered != state->instances.end() && registered->id() == instance.id())
+    if (const v1::Instance* registered = state->instances.Find(instance.id()))
       instance.set_state(ImposedStateOf(*registered).value_or(instance.state()));
   }
 }

@@ -262,6 +262,25 @@ def drain_behind_haproxy(agent, register, drain):
     assert failures == []
 
 
+def test_dns_follows_each_service_apart_and_a_reload(agent):
+    dns_port = free_port()
+    agent.write(f"watch: [one, two]\ndns: 127.0.0.1:{dns_port}\ndns-domain: site\n")
+    agent.start()
+
+    def expect(*wanted):
+        command = ["dig", "@127.0.0.1", "-p", str(dns_port), "+short", "one.service.site", "two.service.site"]
+        wait_until(lambda: subprocess.check_output(command, text=True).split() == list(wanted), SECONDS, wanted)
+
+    cairn(agent, "service", "register", "one", "10.0.0.1:80", "--id", "a")
+    cairn(agent, "service", "register", "two", "10.0.0.2:80", "--id", "a")
+    expect("10.0.0.1", "10.0.0.2")
+    cairn(agent, "service", "register", "two", "10.0.0.3:80", "--id", "a")
+    expect("10.0.0.1", "10.0.0.3")
+    agent.write(f"watch: [two]\ndns: 127.0.0.1:{dns_port}\ndns-domain: site\n")
+    agent.process.send_signal(signal.SIGHUP)
+    expect("10.0.0.3")
+
+
 def test_with_a_cluster_the_agent_answers_for_watched_services_and_does_not_gossip(agent):
     dns_port = free_port()
     agent.write(f"watch: [web]\ndns: 127.0.0.1:{dns_port}\ndns-domain: site\n")

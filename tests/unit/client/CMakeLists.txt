@@ -23,7 +23,8 @@ cairn_test(client_test
   LABELS unit)
 
 # What has threads of its own.
-cairn_test(client_services_test SOURCES balancer_test.cc config_follower_test.cc registry_test.cc LINK cairn_client LABELS unit threads)
+cairn_test(client_services_test SOURCES balancer_test.cc config_follower_test.cc instance_set_test.cc registry_test.cc
+           LINK cairn_client LABELS unit threads)
 if(CAIRN_SANITIZE MATCHES thread)
   set_tests_properties(tsan_client_services_test PROPERTIES
     ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt)

@@ -79,6 +79,17 @@ class ConfigFollowerTest : public ::testing::Test {
   const std::string file_ = ::testing::TempDir() + "/config_follower_test." + std::to_string(getpid());
 };
 
+TEST_F(ConfigFollowerTest, AReleaseIsInTheFileBeforeItIsReported) {
+  store().Publish({{"a", "1"}});
+  const auto follower = Start(Options(/*with_file=*/true));
+  for (uint64_t release = 2; release < 5; ++release) {
+    store().Publish({{"a", std::to_string(release)}});
+    while (follower->state()->release != release) std::this_thread::yield();
+    ASSERT_TRUE(follower->WaitUntilReported(absl::Minutes(1)).ok());
+    EXPECT_EQ(ReadConfigSnapshot(file_, kNamespace).value().release, release);
+  }
+}
+
 // --- Watches ---
 
 TEST_F(ConfigFollowerTest, AWatchBeginsWithAllItemsHoweverManyPartsTheyHave) {

@@ -21,7 +21,7 @@ v1::Instance Merged(GossipFallback& fallback, const v1::Instance& cached,
   fallback.NoteOwners({cached}, gossiped);
   const GossipFallback::Instances merged = fallback.Merge({cached}, gossiped, may_add);
   EXPECT_EQ(merged.size(), 1U);
-  return merged.at(0);
+  return merged[0];
 }
 
 TEST(GossipFallback, AnInstanceStaysOutOfUseAfterGossipHasForgottenItsAgent) {
@@ -63,7 +63,7 @@ TEST(GossipFallback, NoInstanceIsHeldBesideOneThatNoAgentOwns) {
   EXPECT_TRUE(Merged(fallback, cached, {held}).held());
   v1::Instance other = cached;
   other.set_id("b");
-  EXPECT_EQ(fallback.Merge({cached, other}, {held}, /*may_add=*/true).at(0).state(),
+  EXPECT_EQ(fallback.Merge({cached, other}, {held}, /*may_add=*/true)[0].state(),
             v1::INSTANCE_STATE_CRITICAL);
 }
 
