@@ -40,11 +40,11 @@ bool SpeaksAgainstInstance(const absl::Status& status) {
 }  // namespace
 
 Balancer::Choice::Choice(Balancer* balancer, std::shared_ptr<const ServiceState> state, size_t index,
-                         std::string target)
+                         const v1::Instance* instance, std::string target)
     : balancer_(balancer),
       state_(std::move(state)),
       index_(index),
-      instance_(&state_->instances[index]),
+      instance_(instance),
       target_(std::move(target)) {}
 
 Balancer::Choice::Choice(Choice&& other) noexcept
@@ -80,10 +80,15 @@ absl::StatusOr<Balancer::Choice> Balancer::Pick(const Request& request) {
   if (!request.key.empty()) context.hash = balance::HashOf(request.key);
   const std::optional<size_t> picked = picker_->Pick(context);
   if (!picked.has_value()) return NobodyToPick();
-  absl::StatusOr<std::string> target = TargetOf(state_->instances[*picked], options_.port_name);
-  if (!target.ok()) return target.status();
+  Picked& known = picked_[*picked];
+  if (known.instance == nullptr) {
+    absl::StatusOr<std::string> target = TargetOf(state_->instances[*picked], options_.port_name);
+    if (!target.ok()) return target.status();
+    known.instance = &state_->instances[*picked];
+    known.target = *std::move(target);
+  }
   ++outstanding_[*picked];
-  return Choice(this, state_, *picked, *std::move(target));
+  return Choice(this, state_, *picked, known.instance, known.target);
 }
 
 absl::Status Balancer::Call(const Request& request, const Attempt& attempt) {
@@ -127,6 +132,7 @@ void Balancer::Refresh() {
     }
     state_ = std::move(state);
     outstanding_ = std::move(outstanding);
+    picked_.assign(outstanding_.size(), {});
     outliers_.Keep(usable, now);
     changed = true;
   }
@@ -158,12 +164,15 @@ void Balancer::RebuildCandidates() {
 }
 
 void Balancer::End(const Choice& choice, std::optional<bool> success) {
-  const std::string& id = choice.instance().id();
   const std::lock_guard lock(mutex_);
   // It may have gone meanwhile, and come back.
-  const std::optional<size_t> index = choice.state_ == state_ ? choice.index_ : state_->instances.IndexOf(id);
-  if (index.has_value() && outstanding_[*index] > 0) --outstanding_[*index];
-  if (success.has_value() && outliers_.Report(id, *success, options_.clock())) {
+  const std::optional<size_t> index =
+      choice.state_ == state_ ? choice.index_ : state_->instances.IndexOf(choice.instance().id());
+  if (!index.has_value()) return;
+  if (outstanding_[*index] > 0) --outstanding_[*index];
+  auto*& health = picked_[*index].health;
+  if (health == nullptr) health = outliers_.Find(choice.instance().id());
+  if (success.has_value() && outliers_.Report(health, *success, options_.clock())) {
     next_advance_ = outliers_.next_change();
     RebuildCandidates();
   }

@@ -62,7 +62,8 @@ class Balancer {
 
    private:
     friend class Balancer;
-    Choice(Balancer* balancer, std::shared_ptr<const ServiceState> state, size_t index, std::string target);
+    Choice(Balancer* balancer, std::shared_ptr<const ServiceState> state, size_t index,
+           const v1::Instance* instance, std::string target);
     Balancer* balancer_;  // null: it has ended
     std::shared_ptr<const ServiceState> state_;
     size_t index_;
@@ -93,6 +94,14 @@ class Balancer {
   std::vector<std::string> Ejected();
 
  private:
+  // What a pick needs of an instance, from its first pick on. In a large service, reading the instance each
+  // time would miss the processor's cache.
+  struct Picked {
+    const v1::Instance* instance = nullptr;
+    balance::OutlierDetector::Endpoint* health = nullptr;
+    std::string target;
+  };
+
   // Takes over the resolver's state, and ejections that have begun or ended.
   void Refresh() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Healthy, and has the wanted port.
@@ -107,6 +116,7 @@ class Balancer {
   std::mutex mutex_;
   std::shared_ptr<const ServiceState> state_ ABSL_GUARDED_BY(mutex_);
   std::vector<uint32_t> outstanding_ ABSL_GUARDED_BY(mutex_);  // by index in state_
+  std::vector<Picked> picked_ ABSL_GUARDED_BY(mutex_);         // the same
   std::unique_ptr<balance::Picker> picker_ ABSL_GUARDED_BY(mutex_);
   balance::OutlierDetector outliers_ ABSL_GUARDED_BY(mutex_);
   absl::Duration next_advance_ ABSL_GUARDED_BY(mutex_);  // not later than the detector has something to do

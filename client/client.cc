@@ -124,13 +124,14 @@ absl::StatusOr<std::string> Client::Authenticate(Deadline deadline) {
   return absl::Status(status.code(), text + ": a learner logs nobody in, so add a voter to the endpoints");
 }
 
-absl::StatusOr<std::string> Client::Token() { return login_.Token(DeadlineIn(options_.timeout)); }
+absl::StatusOr<std::string> Client::Token() {
+  const CallScope waiting(options_);
+  return login_.Token(DeadlineIn(options_.timeout));
+}
 
 absl::Status Client::Run(CallKind kind, const Attempt& attempt) {
-  if (options_.on_call) options_.on_call(true);
-  absl::Status status = RunUntil(DeadlineIn(options_.timeout), login_, kind, attempt);
-  if (options_.on_call) options_.on_call(false);
-  return status;
+  const CallScope waiting(options_);
+  return RunUntil(DeadlineIn(options_.timeout), login_, kind, attempt);
 }
 
 void Client::RunBeforeClosing(absl::Duration limit, const Attempt& attempt) {

@@ -65,8 +65,25 @@ struct ClientOptions {
   // After a failure, the client returns to its first member if that one serves again. Each try comes after a
   // random time between a fifth of this and all of it. absl::InfiniteDuration() means never.
   absl::Duration return_within = absl::Minutes(5);
-  // The calling thread runs it with true before each call that is no stream, and with false after it.
+  // A thread runs it with true before it waits for an answer, a login or a stream's connection, and with
+  // false afterwards. Such waits can nest.
   std::function<void(bool has_begun)> on_call = nullptr;
+};
+
+// Tells ClientOptions::on_call of a wait that lasts as long as this object.
+class CallScope {
+ public:
+  explicit CallScope(const ClientOptions& options) : on_call_(options.on_call) {
+    if (on_call_) on_call_(true);
+  }
+  ~CallScope() {
+    if (on_call_) on_call_(false);
+  }
+  CallScope(const CallScope&) = delete;
+  CallScope& operator=(const CallScope&) = delete;
+
+ private:
+  const std::function<void(bool)>& on_call_;
 };
 
 class Client {

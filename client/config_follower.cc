@@ -261,7 +261,10 @@ void ConfigFollower::ApplyPending() {
     }
     changed_.wait_for(lock, absl::ToChronoMicroseconds(std::min(options_.debounce, kLongestWait)),
                       [this] { return stopping_; });
-    if (stopping_) return;
+    if (stopping_) {
+      if (!snapshot_status_.ok() && state_->source == Configuration::Source::kCluster) WriteSnapshot(lock);
+      return;
+    }
     const std::shared_ptr<const Configuration> next = std::exchange(pending_, nullptr);
     applying_ = true;
     lock.unlock();

@@ -31,6 +31,7 @@ void StreamKeeper::MoveTo(const Endpoint& first) {
 }
 
 absl::Status StreamKeeper::Open(const std::function<void(const Endpoint&, grpc::ClientContext*)>& begin) {
+  const CallScope waiting(client_.options());
   EndpointPool& endpoints = client_.endpoints();
   for (;;) {
     if (failures_ > 0 && failures_ % endpoints.size() == 0) {  // all have failed once more

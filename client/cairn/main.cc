@@ -45,6 +45,5 @@ int main(int argc, char** argv) {
                                 .err = std::cerr,
                                 .interactive = err_is_terminal && isatty(STDIN_FILENO) == 1,
                                 .err_is_terminal = err_is_terminal,
-                                .colours = WantsColours(),
-                                .out_is_terminal = isatty(STDOUT_FILENO) == 1});
+                                .colours = WantsColours()});
 }

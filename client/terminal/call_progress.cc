@@ -15,6 +15,8 @@ constexpr std::chrono::milliseconds kGapWithinWait{40};
 void CallProgress::OnCall(bool has_begun) {
   if (std::this_thread::get_id() != owner_) return;
   const std::lock_guard lock(mutex_);
+  calls_ += has_begun ? 1 : -1;
+  if (calls_ != (has_begun ? 1 : 0)) return;
   line_.Clear();
   is_waiting_ = has_begun && !Progress::IsShownOn(terminal_);
   if (!is_waiting_) {

@@ -37,6 +37,7 @@ class CallProgress {
   std::mutex mutex_;
   std::condition_variable_any begun_;
   Progress line_ ABSL_GUARDED_BY(mutex_);
+  int calls_ ABSL_GUARDED_BY(mutex_) = 0;  // that are under way, one within the other
   bool is_waiting_ ABSL_GUARDED_BY(mutex_) = false;
   Clock::time_point waiting_since_ ABSL_GUARDED_BY(mutex_);
   Clock::time_point last_answer_ ABSL_GUARDED_BY(mutex_);

@@ -68,7 +68,11 @@ std::unique_ptr<Client> Session::ClientOf(const std::string& endpoint, Absent ab
 std::unique_ptr<Client> Session::WatchingClient() {
   ClientOptions options = client_->options();
   options.on_trouble = [this](const absl::Status& why) {
+    // The note comes during a wait, whose line must make way for it.
+    const auto& on_call = client_->options().on_call;
+    if (on_call) on_call(false);
     Note(absl::StrCat("no answer for now, going on: ", MessageText(std::string(why.message()))));
+    if (on_call) on_call(true);
   };
   return *client_->CreateWithSameLogin(options);
 }

@@ -79,8 +79,6 @@ class Session {
   bool colours() const { return streams_.colours; }
   // Where progress is drawn; null when nobody looks on.
   std::ostream* progress() { return streams_.err_is_terminal ? &streams_.err : nullptr; }
-  // The same for a command that prints meanwhile. Output on the terminal shows the progress by itself.
-  std::ostream* progress_beside_output() { return streams_.out_is_terminal ? nullptr : progress(); }
 
   // True if Confirm can ask a person.
   bool interactive() const { return streams_.interactive; }

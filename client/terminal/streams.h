@@ -17,7 +17,6 @@ struct Streams {
   bool err_is_terminal = false;
   // True if `out` is a terminal that shows colours, and NO_COLOR is unset or empty.
   bool colours = false;
-  bool out_is_terminal = false;
 };
 
 }  // namespace cairn::client

@@ -22,17 +22,23 @@ void OutlierDetector::Keep(absl::Span<const std::string> ids, absl::Duration now
   }
 }
 
-bool OutlierDetector::Report(std::string_view id, bool success, absl::Duration now) {
+OutlierDetector::Endpoint* OutlierDetector::Find(std::string_view id) {
   const auto found = endpoints_.find(id);
-  if (found == endpoints_.end()) return false;
-  Endpoint& endpoint = found->second;
-  if (endpoint.ejected) return false;  // a request from before
-  ++(success ? endpoint.succeeded : endpoint.failed);
-  endpoint.failures_in_a_row = success ? 0 : endpoint.failures_in_a_row + 1;
-  if (options_.consecutive_failures == 0 || endpoint.failures_in_a_row < options_.consecutive_failures)
+  return found == endpoints_.end() ? nullptr : &found->second;
+}
+
+bool OutlierDetector::Report(std::string_view id, bool success, absl::Duration now) {
+  return Report(Find(id), success, now);
+}
+
+bool OutlierDetector::Report(Endpoint* endpoint, bool success, absl::Duration now) {
+  if (endpoint == nullptr || endpoint->ejected) return false;  // a request from before
+  ++(success ? endpoint->succeeded : endpoint->failed);
+  endpoint->failures_in_a_row = success ? 0 : endpoint->failures_in_a_row + 1;
+  if (options_.consecutive_failures == 0 || endpoint->failures_in_a_row < options_.consecutive_failures)
     return false;
   if (!MayEject()) return false;
-  Eject(endpoint, now);
+  Eject(*endpoint, now);
   return true;
 }
 

@@ -43,6 +43,16 @@ struct OutlierOptions {
 
 class OutlierDetector {
  public:
+  // Only the detector reads it.
+  struct Endpoint {
+    uint32_t failures_in_a_row = 0;
+    uint32_t succeeded = 0, failed = 0;  // in this interval
+    uint32_t multiplier = 0;
+    bool ejected = false;
+    absl::Duration until;  // when ejected
+    bool used_all_interval = false;
+  };
+
   explicit OutlierDetector(const OutlierOptions& options) : options_(options) {}
 
   // Which endpoints there are. What is known of those that stay is kept, of those that go forgotten.
@@ -50,6 +60,10 @@ class OutlierDetector {
 
   // A request to `id` has ended. True: it was ejected just now. Endpoints that are not kept do not count.
   bool Report(std::string_view id, bool success, absl::Duration now);
+  // The same without a search. Find returns nullptr for an endpoint that is not kept, and its result is valid
+  // until the next Keep.
+  Endpoint* Find(std::string_view id);
+  bool Report(Endpoint* endpoint, bool success, absl::Duration now);
 
   // Ends ejections whose time is up and, at the end of an interval, compares success rates. True: who is
   // ejected has changed.
@@ -61,14 +75,6 @@ class OutlierDetector {
   size_t ejected_count() const { return ejected_; }
 
  private:
-  struct Endpoint {
-    uint32_t failures_in_a_row = 0;
-    uint32_t succeeded = 0, failed = 0;  // in this interval
-    uint32_t multiplier = 0;
-    bool ejected = false;
-    absl::Duration until;  // when ejected
-    bool used_all_interval = false;
-  };
   using Endpoints = std::map<std::string, Endpoint, std::less<>>;
 
   bool MayEject() const;

@@ -526,6 +526,17 @@ def test_picks_follow_the_rule_while_a_random_service_changes(one, start, seed):
                     assert counts == pytest.approx(wanted, abs=5), f"{library} takes turns"
 
 
+def test_a_canary_leaves_no_instance_of_a_large_service_idle(one, start):
+    instances = [{"service": "even", "id": f"i{n}", "address": "10.0.0.1", "weight": 100} for n in range(358)]
+    one.caller().Registry.Register(instances=instances)
+    register(one.caller(), "even", "canary", weight=1)
+    drivers = start(one)
+    drivers("watch", service="even")
+    for library, picks in drivers("pick", zone="").items():
+        if library != "go":  # Go picks at random.
+            assert {picks.count(each["id"]) for each in instances} <= set(range(8, 15)), library
+
+
 @pytest.mark.parametrize("ending", ["close", "kill"])
 def test_a_cache_file_has_a_whole_list_and_after_a_close_the_last_one(server, start, tmp_path, ending):
     def change(*numbers):

@@ -27,7 +27,14 @@ Counter::Counter(Session& session, const char* doing, const char* things)
   if (session.progress() == nullptr) next_ += kBetweenNotes;
 }
 
+void Counter::Print(const std::function<void()>& print) {
+  const std::lock_guard lock(mutex_);
+  progress_.Clear();
+  print();
+}
+
 void Counter::Show(size_t done, size_t total) {
+  const std::lock_guard lock(mutex_);
   const auto now = std::chrono::steady_clock::now();
   if (now < next_) return;
   const std::string text = absl::StrCat(doing_, ": ", done, " of ", total, " ", things_);

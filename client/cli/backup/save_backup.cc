@@ -75,8 +75,10 @@ absl::StatusOr<SavedBackup> SaveBackup(Session& session, Client& client, const B
     progress.Bytes("receiving", file.bytes(), file.bytes() + remaining);
     return written;
   };
+  progress.Text("waiting for the snapshot");
   absl::Status received = client.Snapshot(take);
   if (IsNoLeader(received) && !options.needs_leader) {
+    progress.Clear();
     session.Note("no member that answers knows a leader: the newest writes may be missing in this backup");
     received = client.Snapshot(take, /*needs_leader=*/false);
   }

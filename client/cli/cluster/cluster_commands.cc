@@ -77,6 +77,7 @@ absl::StatusOr<Endpoints> EndpointsToAsk(Session& session, bool whole_cluster) {
 template <typename Answer>
 std::vector<Answer> AskEach(Session& session, const Endpoints& endpoints, Session::Absent absent,
                             Answer (*ask)(Client&)) {
+  const CallScope waiting(session.client().options());
   std::vector<std::future<Answer>> asked;
   for (const absl::StatusOr<std::string>& endpoint : endpoints) {
     if (endpoint.ok()) {

@@ -10,8 +10,8 @@
 namespace cairn::client {
 namespace {
 
-// A search takes the square of this in time and memory. The next one goes on from where it has got furthest.
-constexpr int kMostEditsOfSearch = 2000;
+// A search takes the square of this in time and memory.
+constexpr int kMostEditsOfSearch = 500;
 
 // The lines of a text that the other text has too. Only those can stay, and leaving out the others keeps the
 // search short for a text that was rewritten.
@@ -50,6 +50,7 @@ using LinePair = std::pair<int, int>;  // a place in the old text, and one in th
 // search, but clang 19 does not compile it.
 LinePair SearchEqualLines(const std::vector<int>& old_lines, const std::vector<int>& new_lines,
                           LinePair begin, LinePair end, std::vector<LinePair>* pairs) {
+  if (begin == end) return end;
   // reach[d][i] is the furthest old place after d edits, of which i are removals.
   std::vector<std::vector<int>> reach;
   const auto new_place = [&](int d, int i, int old_place) {
@@ -84,11 +85,48 @@ LinePair SearchEqualLines(const std::vector<int>& old_lines, const std::vector<i
   return furthest;
 }
 
+// Of the lines that each text has once, returns the most that have kept their order. That is "patience diff".
+std::vector<LinePair> AnchorLines(const std::vector<int>& old_lines, const std::vector<int>& new_lines) {
+  constexpr int kRepeated = -1;
+  const auto places_of = [](const std::vector<int>& lines) {
+    std::unordered_map<int, int> places;
+    for (int place = 0; const int line : lines) {
+      if (!places.try_emplace(line, place++).second) places[line] = kRepeated;
+    }
+    return places;
+  };
+  std::unordered_map<int, int> old_places = places_of(old_lines), new_places = places_of(new_lines);
+  // ends[n] is the lowest new place at which a rising run of n + 1 such lines ends.
+  std::vector<int> ends, previous(new_lines.size());
+  for (const int line : old_lines) {
+    const int place = new_places[line];
+    if (old_places[line] == kRepeated || place == kRepeated) continue;
+    const auto at = std::ranges::lower_bound(ends, place);
+    previous[place] = at == ends.begin() ? -1 : *(at - 1);
+    (at == ends.end() ? ends.emplace_back() : *at) = place;
+  }
+  std::vector<LinePair> anchors;
+  for (int place = ends.empty() ? -1 : ends.back(); place >= 0; place = previous[place])
+    anchors.emplace_back(old_places[new_lines[place]], place);
+  std::ranges::reverse(anchors);
+  return anchors;
+}
+
 std::vector<LinePair> EqualLines(const std::vector<int>& old_lines, const std::vector<int>& new_lines) {
   const LinePair end(old_lines.size(), new_lines.size());
   std::vector<LinePair> pairs;
-  for (LinePair at; at.first < end.first && at.second < end.second;)
-    at = SearchEqualLines(old_lines, new_lines, at, end, &pairs);
+  if (SearchEqualLines(old_lines, new_lines, {}, end, &pairs) == end) return pairs;
+  // The texts differ too much for one search. Between two anchors, each goes on from the furthest place so
+  // far.
+  pairs.clear();
+  std::vector<LinePair> anchors = AnchorLines(old_lines, new_lines);
+  anchors.push_back(end);
+  for (LinePair at; const LinePair& anchor : anchors) {
+    while (at.first < anchor.first && at.second < anchor.second)
+      at = SearchEqualLines(old_lines, new_lines, at, anchor, &pairs);
+    if (anchor != end) pairs.push_back(anchor);
+    at = {anchor.first + 1, anchor.second + 1};
+  }
   return pairs;
 }
 

@@ -15,7 +15,7 @@ struct DiffLine {
 };
 
 // Returns all lines of both texts in order, with removed lines before the added ones at the same place. It
-// keeps as many lines as possible, unless thousands of them have moved.
+// keeps as many lines as possible, or nearly so if hundreds of them differ.
 std::vector<DiffLine> CompareLines(const std::vector<std::string_view>& before,
                                    const std::vector<std::string_view>& after);
 

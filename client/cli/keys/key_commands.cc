@@ -2,6 +2,7 @@
 #include <initializer_list>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <utility>
 
@@ -12,7 +13,6 @@
 #include "client/cli/keys/commands.h"
 #include "client/cli/keys/key_arguments.h"
 #include "client/terminal/key_json.h"
-#include "client/terminal/progress.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -229,22 +229,19 @@ int Ls(Session& session, const LsArguments& arguments) {
 
   // All pages show one revision.
   constexpr int64_t kPage = 50'000;
+  // The JSON is printed only when it is complete, because a later page may fail.
+  std::stringstream document;
   std::optional<JsonPrinter> json;
-  Progress progress(session.progress_beside_output());
   int64_t listed = 0, count = 0;
   bool more = true;
   while (listed == 0 || (more && listed != arguments.limit)) {
     request.set_limit(arguments.limit == 0 ? kPage : std::min(kPage, arguments.limit - listed));
     const auto page = session.client().Range(request);
-    if (!page.ok()) {
-      json.reset();
-      progress.Clear();
-      return session.Fail(page.status());
-    }
+    if (!page.ok()) return session.Fail(page.status());
     if (listed == 0) {
       count = page->count();
       request.set_revision(page->header().revision());
-      if (session.json()) BeginRangeJson(json.emplace(session.out()), page->header());
+      if (session.json()) BeginRangeJson(json.emplace(document), page->header());
     }
     more = page->more();
     if (page->kvs().empty()) break;
@@ -257,11 +254,11 @@ int Ls(Session& session, const LsArguments& arguments) {
         session.out() << Printable(kv.key()) << '\n';
       }
     }
-    if (more) progress.Text(absl::StrCat("listed ", listed, " of ", count, " keys"));
   }
-  progress.Clear();
   if (json.has_value()) {
     EndRangeJson(*json, more, count);
+    json.reset();
+    session.out() << document.view();
   } else if (more) {
     session.Note(absl::StrCat("these are the first ", arguments.limit, " of ", count, " keys"));
   }

@@ -6,6 +6,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/keys/commands.h"
 #include "client/lease_keeper.h"
+#include "client/terminal/progress.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -75,14 +76,19 @@ int KeepAlive(Session& session, const LeaseArguments& arguments) {
   std::mutex mutex;
   std::condition_variable lost;
   absl::Status why;
+  Progress progress(session.progress());
+  progress.Text("renewing the lease");
+  const auto print = [&](const auto& response) {
+    progress.Clear();
+    PrintRenewal(session, response);
+  };
   const LeaseKeeper keeper(session.client(), id,
-                           {.on_renewed = [&](const auto& response) { PrintRenewal(session, response); },
-                            .on_lost =
-                                [&](const absl::Status& status) {
-                                  const std::lock_guard lock(mutex);
-                                  why = status;
-                                  lost.notify_all();
-                                }});
+                           {.on_renewed = print, .on_lost = [&](const absl::Status& status) {
+                              const std::lock_guard lock(mutex);
+                              progress.Clear();
+                              why = status;
+                              lost.notify_all();
+                            }});
   std::unique_lock lock(mutex);
   lost.wait(lock, [&] { return !why.ok(); });
   return session.FailOrNo(why);

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/arguments.h"
 #include "client/cli/service/commands.h"
+#include "client/cli/service/discover_json.h"
 #include "client/cli/service/history_command.h"
 #include "client/cli/service/service_arguments.h"
 #include "client/registry_client.h"
@@ -89,29 +90,26 @@ int Discover(Session& session, const DiscoverArguments& arguments) {
     if (!age.ok()) return session.FailUsage(age.status());
     request.mutable_read()->set_max_age_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(*age)));
   }
+  if (session.json()) {
+    const absl::StatusOr<size_t> count = PrintDiscoveredJson(session.client(), request, session.out());
+    if (!count.ok()) return session.Fail(count.status());
+    return *count == 0 ? kExitNo : kExitOk;
+  }
   auto response = RegistryClient(session.client()).Discover(request);
   if (!response.ok()) return session.Fail(response.status());
-  if (session.json()) {
-    JsonPrinter json(session.out());
-    json->BeginObject();
-    json.Tree("header", ToJson(response->header()));
-    json.List("instances", response->instances());
-    json->Name("more").Bool(response->more()).Name("degraded").Bool(response->degraded()).EndObject();
-  } else {
-    auto& instances = *response->mutable_instances();
-    PrintInstances(session.out(),
-                   {std::make_move_iterator(instances.begin()), std::make_move_iterator(instances.end())});
-    if (response->degraded()) {
-      session.Note(
-          "degraded: too many of its instances failed at once, those that are held are shown as they were");
-    }
-    if (response->more()) session.Note("there are more: raise --limit");
-    if (response->instances().empty()) {
-      NoteNearServices(session, arguments.service);
-      if (request.selector().ByteSizeLong() == 0) NoteLastEvent(session, arguments.service, "");
-    }
-    session.NoteAge(response->header().age_ms());
+  auto& instances = *response->mutable_instances();
+  PrintInstances(session.out(),
+                 {std::make_move_iterator(instances.begin()), std::make_move_iterator(instances.end())});
+  if (response->degraded()) {
+    session.Note(
+        "degraded: too many of its instances failed at once, those that are held are shown as they were");
   }
+  if (response->more()) session.Note("there are more: raise --limit");
+  if (response->instances().empty()) {
+    NoteNearServices(session, arguments.service);
+    if (request.selector().ByteSizeLong() == 0) NoteLastEvent(session, arguments.service, "");
+  }
+  session.NoteAge(response->header().age_ms());
   return response->instances().empty() ? kExitNo : kExitOk;
 }
 

@@ -21,6 +21,7 @@ std::vector<UpgradeView> AskEachEndpoint(const Session& session, const ClusterVi
   }
   std::vector<UpgradeView> answers;
   for (auto& [client, result] : calls) {
+    const CallScope waiting(client->options());
     absl::StatusOr<v1::GetUpgradeResponse> response = result.get();
     if (!response.ok() || cluster.FindById(response->member_id()) == nullptr) continue;
     answers.push_back({*std::move(response), std::move(client)});

@@ -22,18 +22,19 @@ type listCopy struct {
 	isResting bool        // a write is due after the pause
 
 	writing sync.Mutex
+	failed  []*Instance // the next flush tries it once more, unless there is a newer list
 	saved   []*Instance
 	texts   [][]byte // of saved, because JSON is slow to make
 }
 
-// saveSoon needs a list that is ordered by id and not nil.
+// saveSoon needs a list that is ordered by id.
 func (l *listCopy) saveSoon(list []*Instance) {
 	if l.path == "" {
 		return
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.unsaved = list
+	l.unsaved = append([]*Instance{}, list...)
 	if !l.isResting {
 		l.isResting = true
 		go l.saveAndRest()
@@ -63,16 +64,25 @@ func (l *listCopy) flush() {
 	l.reportWrite(l.write())
 }
 
-func (l *listCopy) write() error {
+func (l *listCopy) write() (err error) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	l.mutex.Lock()
-	list := l.unsaved
+	fresh := l.unsaved
 	l.unsaved = nil
 	l.mutex.Unlock()
+	list := fresh
 	if list == nil {
+		list = l.failed
+	}
+	if l.failed = nil; list == nil {
 		return nil
 	}
+	defer func() {
+		if err != nil {
+			l.failed = fresh
+		}
+	}()
 	if err := l.encode(list); err != nil {
 		return err
 	}

@@ -136,9 +136,8 @@ func (s *serviceSource) apply(change *api.InstanceChange) {
 
 // publish gives the list to the copy first, so that Close writes each list that the program has seen.
 func (s *serviceSource) publish() {
-	list := append([]*Instance{}, s.instances...)
-	s.copy.saveSoon(list)
-	s.watch.set(&Service{Instances: list})
+	s.copy.saveSoon(s.instances)
+	s.watch.set(&Service{Instances: append([]*Instance{}, s.instances...)})
 }
 
 func (s *serviceSource) useLocalCopy() {

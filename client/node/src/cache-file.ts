@@ -25,6 +25,8 @@ async function syncDirectory(path: string): Promise<void> {
 export class CacheFile<T> {
   readonly #writes = new Queue();
   #unsaved: T | undefined;
+  /** The last write has failed. The next `flush` repeats it once, unless there is a newer value. */
+  #failed: T | undefined;
   #isResting = false;
   #pauseMs = 0;
 
@@ -69,9 +71,9 @@ export class CacheFile<T> {
   }
 
   async #write(): Promise<void> {
-    const value = this.#unsaved;
+    const [fresh, value] = [this.#unsaved, this.#unsaved ?? this.#failed];
     if (value === undefined) return;
-    this.#unsaved = undefined;
+    this.#unsaved = this.#failed = undefined;
     const temporary = `${this.path}.${randomUUID()}`;
     try {
       const file = await open(temporary, "wx", 0o600);
@@ -84,6 +86,7 @@ export class CacheFile<T> {
       await rename(temporary, this.path);
       await syncDirectory(dirname(this.path));
     } catch (error) {
+      this.#failed = fresh;
       this.#report("written", error);
       await rm(temporary).catch(() => {});
     }

@@ -15,6 +15,7 @@ export interface PickOptions {
 const ZONE_HEADROOM = 1.4;
 /** Steps of this share of a circle, the golden section, spread most evenly over it. */
 const GOLDEN_STEP = 0.381966;
+const TRIED_STEPS = 64;
 const MOST_RETRY_KINDS = 1024;
 /** Instances of weight 0 rank behind those of all priorities. */
 const LAST_RESORT = 2 ** 32;
@@ -106,6 +107,28 @@ class Line {
   }
 }
 
+/** The largest term of the continued fraction. After a large one, points return to the same places for long. */
+function unevenness(step: number, size: number): number {
+  if (step === 0) return size === 1 ? 0 : Infinity;
+  return Math.max(Math.floor(size / step), unevenness(size % step, step));
+}
+
+/** By size. Retries often need the same few. */
+const steps = new Map<number, number>();
+
+/** Returns a step that has no common divisor with `size`, and spreads evenly. */
+function stepOf(size: number): number {
+  const known = steps.get(size);
+  if (known !== undefined) return known;
+  const first = Math.floor(size * GOLDEN_STEP);
+  const scores = Array.from({ length: TRIED_STEPS }, (_, more) => unevenness(first + more, size));
+  const best = (first + scores.indexOf(Math.min(...scores))) % size;
+  const step = Math.min(best, size - best);
+  if (steps.size > MOST_RETRY_KINDS) steps.clear();
+  steps.set(size, step);
+  return step;
+}
+
 /** Gives each point of a line once in each round. It goes on where it was if the line gets another size. */
 class Rotation {
   #size = 0;
@@ -117,8 +140,7 @@ class Rotation {
     if (size !== this.#size) {
       if (this.#size > 0) this.point = Math.floor(((this.point + Math.random()) / this.#size) * size);
       this.#size = size;
-      this.#step = Math.floor(size * GOLDEN_STEP);
-      while (gcd(size, this.#step) !== 1) this.#step++;
+      this.#step = stepOf(size);
     }
     this.point = (this.point + this.#step) % size;
     return this.point;
@@ -135,13 +157,14 @@ export class Picker {
   /** The weight of each zone at a line's priority. Unhealthy instances count too. */
   readonly #zoneWeights = new Map<Line, Map<string, number>>();
 
-  pick(instances: readonly Instance[], { fromZone, avoid = [] }: PickOptions): Instance | undefined {
+  pick(instances: readonly Instance[], { fromZone, avoid }: PickOptions): Instance | undefined {
     if (instances !== this.#instances) {
       this.#instances = instances;
       this.#lines = ranked(instances).map((some) => new Line(some));
       this.#zoneWeights.clear();
     }
-    const avoided = avoid.length > 1 ? [...new Set(avoid)] : avoid;
+    const ids = typeof avoid === "string" ? [avoid] : (avoid ?? []);
+    const avoided = ids.length > 1 ? [...new Set(ids)] : ids;
     for (const line of this.#lines) {
       const holes = line.spansOf(avoided);
       const size = line.size - sizeOf(holes);

@@ -36,3 +36,11 @@ def test_after_a_failure_each_step_tells_what_has_happened(folder):
     assert {each["namespace"] for each in listed} == {name for name in names if outcomes[name] == "done"}
     folder.cairn("quota", "set", "config", folder.tenant, "1MiB")
     assert folder.apply().count("published release 1 of") == len(names) - len(listed)
+
+
+def test_two_pipelines_with_one_folder_finish_it(folder, cluster):
+    declare(folder, {f"prod/s{number}": {} for number in range(60)})
+    runs = [folder.start(cluster.endpoints[0]) for _ in range(2)]
+    said = [run.communicate()[0] for run in runs]
+    assert [run.returncode for run in runs] == [0, 0], said
+    folder.apply("--check")

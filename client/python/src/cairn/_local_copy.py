@@ -52,8 +52,8 @@ class LocalCopy:
             return None
         return message_class.FromString(data[_DIGEST_BYTES:])
 
-    def save(self, data: bytes) -> None:
-        """Replaces the file with a serialized message, in one step. Only its owner can read it."""
+    def save(self, data: bytes) -> bool:
+        """Replaces the file with a serialized message, in one step. Only its owner can read it. Returns success."""
         try:
             descriptor, name = tempfile.mkstemp(prefix=f".{self._path.name}.", dir=self._path.parent)
             try:
@@ -67,6 +67,8 @@ class LocalCopy:
             _sync_directory(self._path.parent)
         except OSError as error:
             log.warning("cannot write the local copy %s: %s", self._path, error)
+            return False
+        return True
 
     def _digest(self, data: bytes) -> bytes:
         digest = hashlib.sha256(hashlib.sha256(self._subject).digest())

@@ -11,10 +11,12 @@ import itertools
 import math
 import operator
 import random
-from collections.abc import Collection, Hashable, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
+from typing import Any, Generic, TypeVar
 
 from ._instance import Instance, State
 
+_T = TypeVar("_T")
 _Span = tuple[int, int]  # the start and the length of a part of the line
 
 _HEALTHY = frozenset((State.PASSING, State.WARNING))
@@ -22,7 +24,24 @@ _HEALTHY = frozenset((State.PASSING, State.WARNING))
 _ZONE_HEADROOM = 1.4
 # Steps of this share of a circle, the golden section, spread most evenly over it.
 _GOLDEN_STEP = 0.381966
+_TRIED_STEPS = 64
 _MOST_RETRY_KINDS = 1024
+
+
+def _unevenness(step: int, length: int) -> float:
+    """The largest term of the continued fraction. After a large one, points return to the same places for long."""
+    largest = 0
+    while step:
+        largest, step, length = max(largest, length // step), length % step, step
+    return largest if length == 1 else math.inf
+
+
+@functools.lru_cache(_MOST_RETRY_KINDS)
+def _step_of(length: int) -> int:
+    """Returns a step that has no common divisor with `length`, and spreads evenly."""
+    first = int(length * _GOLDEN_STEP)
+    step = min(range(first, first + _TRIED_STEPS), key=lambda step: _unevenness(step, length)) % length
+    return min(step, length - step)
 
 
 class Rotations:
@@ -40,10 +59,18 @@ class Rotations:
         if len(self._retries) > _MOST_RETRY_KINDS:
             self._retries.clear()
         count = self._retries[zone_side, avoid] if avoid else self._counts[zone_side]
-        step = int(length * _GOLDEN_STEP)
-        while math.gcd(step, length) != 1:
-            step += 1
-        return next(count) * step % length
+        return next(count) * _step_of(length) % length
+
+
+class _Lazy(Generic[_T]):
+    """As functools.cached_property, whose lock in Python 3.11 can stay held in a forked child."""
+
+    def __init__(self, make: Callable[[Any], _T]) -> None:
+        self._make = make
+
+    def __get__(self, owner: object, _type: object) -> _T:
+        value = vars(owner)[self._make.__name__] = self._make(owner)
+        return value
 
 
 class _Line:
@@ -55,11 +82,11 @@ class _Line:
         self.starts = [0, *itertools.accumulate(weights if unit == 1 else [weight // unit for weight in weights])]
         self.weight_of_point = unit if instances[0].weight else 0
 
-    @functools.cached_property
+    @_Lazy
     def _places(self) -> dict[str, int]:
         return {each.id: place for place, each in enumerate(self.instances)}
 
-    @functools.cached_property
+    @_Lazy
     def zones(self) -> dict[str, _Span]:
         zones, place = {}, 0
         for zone, count in collections.Counter([each.zone for each in self.instances]).items():
@@ -78,7 +105,7 @@ class Picker:
     def __init__(self, instances: Sequence[Instance], rotations: Rotations) -> None:
         self._instances, self._rotations = instances, rotations
 
-    @functools.cached_property
+    @_Lazy
     def _lines(self) -> list[_Line]:
         """The best rank comes first."""
         ranks = collections.defaultdict(list)
@@ -87,7 +114,7 @@ class Picker:
                 ranks[not each.weight, each.priority].append(each)
         return [_Line(ranks[rank]) for rank in sorted(ranks)]
 
-    @functools.cached_property
+    @_Lazy
     def _zone_weights(self) -> dict[tuple[str, int], int]:
         """By zone and priority. Unhealthy instances count too."""
         weights: dict[tuple[str, int], int] = collections.defaultdict(int)

@@ -86,7 +86,8 @@ class Service(Follower[list[Instance]]):
             if self._copy is None or self._is_saved:
                 return
             data, self._is_saved = b"".join(self._encoded), True
-        self._copy.save(data)
+        if not self._copy.save(data):
+            self._is_saved = False  # The next change tries again, and so does the end.
         self._saved_at = time.monotonic()
 
     def _wait_until_ready(self) -> None:

@@ -372,6 +372,19 @@ TEST(ConfigDiffTest, TwoDistantLinesOfAVeryLongValueStayTwoLines) {
             "changed  f (text)\n  - a\n  + A\n    }\n    1\n    …\n    }\n    99999\n  - z\n  + }\n");
 }
 
+TEST(ConfigDiffTest, ThousandsOfChangesLeaveTheOtherRecordsAlone) {
+  std::vector<std::string> names(5000);
+  std::vector<std::string_view> before, after;
+  for (size_t record = 0; record < names.size(); ++record) {
+    names[record] = "s" + std::to_string(record);
+    before.insert(before.end(), {names[record], record % 2 == 0 ? "on" : "off", "port: 80"});
+    if (record < 1000 || record >= 2000) after.insert(after.end(), {names[record], "off", "port: 80"});
+  }
+  const std::vector<DiffLine> lines = CompareLines(before, after);
+  EXPECT_EQ(std::ranges::count(lines, '-', &DiffLine::sign), 3000 + 2000);
+  EXPECT_EQ(std::ranges::count(lines, '+', &DiffLine::sign), 2000);
+}
+
 TEST(ConfigDiffTest, TheLinesGiveBothTextsAgainAlsoIfMostHaveMoved) {
   std::mt19937 random(7);
   std::vector<std::string> words(3000);
