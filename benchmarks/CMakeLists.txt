@@ -1,3 +1,4 @@
+add_subdirectory(followers)
 add_subdirectory(load)
 add_subdirectory(micro)
 add_subdirectory(slow)

@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import pathlib
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
@@ -84,4 +85,5 @@ def cairn_members(program: str) -> Iterator[Servers]:
         leader = cluster.members[cluster.leader()]
         members = sorted(cluster.members, key=lambda member: member is not leader)
         ports = {**leader.ports, "zookeeper": ",".join(member.zookeeper for member in members)}
-        yield Servers(ports, [member.pid for member in members], [member.endpoint for member in members])
+        cli = str(pathlib.Path(program).with_name("cairn"))
+        yield Servers(ports, [member.pid for member in members], [member.endpoint for member in members], cli=cli)

@@ -34,6 +34,7 @@ class Servers:
     pids: list[int]
     endpoints: list[str] = dataclasses.field(default_factory=list)  # of all members, the leader's first
     seconds: int = 1  # for each figure
+    cli: str = ""  # the command of the same build
 
     def cpu_us(self) -> float:
         tasks = [task for pid in self.pids for task in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")]

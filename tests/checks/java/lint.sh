@@ -8,7 +8,7 @@ cd "$(dirname "$(readlink -f "$0")")/../../.."
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
 
 mvn --batch-mode --quiet -f tests/checks/java dependency:build-classpath "-Dmdep.outputFile=$tools/linters.txt"
-mapfile -t files < <(find client/java/src client/examples/spring/src tests/conformance/spring_starter -name '*.java')
+mapfile -t files < <(find benchmarks/followers client/java/src client/examples/spring/src tests/conformance/spring_starter -name '*.java')
 java=(java -XX:TieredStopAtLevel=1 -cp "$(cat "$tools/linters.txt")"
   --add-exports=jdk.compiler/com.sun.tools.javac.{api,code,file,parser,tree,util}"=ALL-UNNAMED")
 

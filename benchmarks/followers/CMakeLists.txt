@@ -1,0 +1,1 @@
+cairn_program(cairn-follower SOURCES follower.cc LINK cairn_client)
