@@ -1280,6 +1280,7 @@ components:
         restart: {type: boolean, description: "Begin the draft anew on top of the current release."}
         seen: {description: "If set, the call fails with 409 when the edit would replace a change of an item that the caller has not seen.", allOf: [{$ref: '#/components/schemas/ConfigSeen'}]}
         comment: {type: string, description: "If set, it replaces the draft's comment. Up to 4096 bytes."}
+        draftRevision: {type: string, format: int64, description: "If set, the call fails with 409 when the draft has another revision by now."}
     ConfigSeen:
       type: object
       properties:
@@ -1349,6 +1350,7 @@ components:
       properties:
         namespace: {type: string}
         draft: {type: string, description: "empty = \"draft\""}
+        draftRevision: {type: string, format: int64, description: "If set, the call fails with 409 when the draft has another revision by now."}
     DiscardDraftResponse:
       type: object
       properties:
@@ -1360,7 +1362,7 @@ components:
         draft: {type: string, description: "Empty = \"draft\"."}
         author: {type: string}
         keep: {type: array, items: {type: string}, description: "The keys of conflicting items whose edits the draft keeps."}
-        drop: {type: array, items: {type: string}, description: "The keys of conflicting items whose edits the draft loses."}
+        drop: {type: array, items: {type: string}, description: "The keys of conflicting items whose edits the draft loses. A draft on the current release can lose any edit."}
         others: {$ref: '#/components/schemas/RebaseChoice'}
         seen: {description: "If set, the call fails with 409 when the current release or the draft is another one by now.", allOf: [{$ref: '#/components/schemas/ConfigSeen'}]}
         dryRun: {type: boolean, description: "Answer the conflicts, and change nothing."}

@@ -370,6 +370,10 @@ paths:
           in: query
           description: "Exactly this host name or IP address, without a port."
           schema: {type: string}
+        - name: port
+          in: query
+          description: "Only instances that have this port; 0 = any."
+          schema: {type: integer, minimum: 0}
         - name: search
           in: query
           description: "Each text must occur in the id, or in the address with the first port. Case is ignored."
@@ -1353,6 +1357,8 @@ components:
           description: "As in DiscoverResponse."
           type: boolean
         moreTags: {type: integer, minimum: 0, description: "The number of tags beyond the request's tagLimit."}
+        held: {type: integer, minimum: 0, description: "How many of the healthy instances have failed, and are held. Missing if there is none."}
+        draining: {type: integer, minimum: 0, description: "How many instances are draining. Missing if there is none."}
     ServiceCounts:
       type: object
       properties:
@@ -1378,6 +1384,7 @@ components:
         service: {type: string, description: "Empty = all services."}
         id: {type: string, description: "Exactly this id."}
         address: {type: string, description: "Exactly this host name or IP address, without a port."}
+        port: {type: integer, minimum: 0, description: "Only instances that have this port; 0 = any."}
         search: {type: array, items: {type: string}, description: "Each text must occur in the id, or in the address with the first port. Case is ignored."}
         onlyUnhealthy: {type: boolean, description: "Lists only instances that are not healthy, or held."}
         brief: {type: boolean, description: "Leaves out tags, metadata and the definitions of checks."}

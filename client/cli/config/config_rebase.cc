@@ -95,7 +95,10 @@ void AddDraftRebase(CLI::App& draft, Action* action) {
   command->add_option("--keep", arguments->keep, "Keep the draft's edit of this item; may be repeated")
       ->type_name("KEY")
       ->allow_extra_args(false);
-  command->add_option("--drop", arguments->drop, "Drop the draft's edit of this item; may be repeated")
+  command
+      ->add_option(
+          "--drop", arguments->drop,
+          "Drop the draft's edit of this item, also from a draft that is up to date; may be repeated")
       ->type_name("KEY")
       ->allow_extra_args(false);
   command->add_flag("--keep-all", arguments->keep_all,

@@ -35,6 +35,7 @@ constexpr char kDefaultDraft[] = "draft";
 struct DraftArguments {
   std::string name_space, author;
   std::string draft = kDefaultDraft;
+  int64_t revision = 0;
   bool items = false, yes = false;
 };
 
@@ -161,6 +162,7 @@ int DiscardDraft(Session& session, const DraftArguments& arguments) {
   v1::DiscardDraftRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_draft(arguments.draft);
+  if (arguments.revision != 0) request.set_draft_revision(arguments.revision);
   const auto response = ConfigClient(session.client()).DiscardDraft(request);
   if (!response.ok()) return session.FailOrNo(response.status());
   if (session.json()) {
@@ -183,6 +185,7 @@ int RestartDraft(Session& session, const DraftArguments& arguments) {
   request.set_draft(arguments.draft);
   request.set_author(arguments.author);
   request.set_restart(true);
+  if (arguments.revision != 0) request.set_draft_revision(arguments.revision);
   const auto response = ConfigClient(session.client()).EditDraft(request);
   return response.ok() ? PrintDraft(session, *response) : session.Fail(response.status());
 }
@@ -219,10 +222,12 @@ void AddDraft(CLI::App& config, Action* action) {
   const auto discarded =
       AddDraftCommand(*draft, action, "discard", "End a draft; nothing of it is published", DiscardDraft);
   AddYes(*draft->get_subcommand("discard"), &discarded->yes);
+  AddDraftRevision(*draft->get_subcommand("discard"), &discarded->revision);
   const auto restarted = AddDraftCommand(*draft, action, "restart",
                                          "Begin a draft anew, on top of the current release", RestartDraft);
   AddAuthor(*draft->get_subcommand("restart"), &restarted->author);
   AddYes(*draft->get_subcommand("restart"), &restarted->yes);
+  AddDraftRevision(*draft->get_subcommand("restart"), &restarted->revision);
   AddDraftRebase(*draft, action);
   AddDraftReview(*draft, action);
   AddWaitingDrafts(*draft, action);

@@ -38,6 +38,7 @@ struct RegisterArguments {
   std::vector<std::string> checks;
   std::string check_interval;
   bool keep = false;
+  bool is_new = false;
 };
 
 absl::Status AddChecks(const RegisterArguments& arguments, v1::Instance* instance) {
@@ -140,6 +141,21 @@ int Keep(Session& session, const v1::Instance& instance) {
   return session.Fail(why);
 }
 
+absl::StatusOr<v1::RegisterResult> RegisterNew(Session& session, const v1::Instance& instance) {
+  v1::RegisterRequest request;
+  *request.add_instances() = instance;
+  request.set_if_unchanged(true);
+  const auto response = RegistryClient(session.client()).Register(request);
+  if (!response.ok()) return response.status();
+  const absl::Status refused = StatusOf(response->results(0));
+  if (IsServerError(refused, ClientError::kInstanceReplaced)) {
+    return absl::AlreadyExistsError(absl::StrCat("instance ", Printable(instance.id()),
+                                                 " exists already: choose another --id, or leave out --new"));
+  }
+  if (!refused.ok()) return refused;
+  return response->results(0);
+}
+
 int Register(Session& session, const RegisterArguments& arguments) {
   const absl::StatusOr<v1::Instance> instance = ToInstance(arguments);
   if (!instance.ok()) return session.FailUsage(instance.status());
@@ -149,7 +165,8 @@ int Register(Session& session, const RegisterArguments& arguments) {
     }
     return Keep(session, *instance);
   }
-  const auto result = RegistryClient(session.client()).Register(*instance);
+  const auto result = arguments.is_new ? RegisterNew(session, *instance)
+                                       : RegistryClient(session.client()).Register(*instance);
   if (!result.ok()) return session.Fail(result.status());
   PrintRegistered(session, *instance, *result);
   if (result->has_warning()) session.Note(result->warning());
@@ -360,6 +377,8 @@ void AddRegister(CLI::App& service, Action* action) {
       "--remove-after", arguments->remove_after,
       "How long it stays critical before it is removed; three TTLs when left out, or for ever without a TTL");
   command->add_flag("--keep", arguments->keep, "Go on with heartbeats until interrupted");
+  command->add_flag("--new", arguments->is_new, "Refuse to replace an instance with this id")
+      ->excludes("--keep");
   Runs(command, action, arguments, Register);
 }
 

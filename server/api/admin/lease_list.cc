@@ -35,10 +35,8 @@ v1::ListLeasesResponse PageOfLeases(const std::vector<storage::LeaseInfo>& lease
 
 void ListLeasePage(Kernel& kernel, const rpc::CallPtr& call, const v1::ListLeasesRequest& request) {
   kernel.LinearizableBarrier(call->caller(), [&kernel, call, request](ClientError error) {
-    std::vector<storage::LeaseInfo> leases;
-    if (error == ClientError::kOk) error = kernel.ListLeases(call->caller(), &leases);
     if (error != ClientError::kOk) return call->Finish(InfoOf(error).code, InfoOf(error).text);
-    call->Respond(PageOfLeases(leases, request));
+    call->Respond(PageOfLeases(kernel.ReadableLeases(call->caller()), request));
   });
 }
 

@@ -32,7 +32,8 @@ std::string TargetOfGrant(const internal::AuthCommand::RoleGrant& change) {
 }
 
 std::string TargetOfToken(const internal::AuthCommand::FixedToken& token) {
-  return absl::StrCat("token ", absl::BytesToHexString(token.digest().substr(0, 4)), " of user ",
+  constexpr size_t kIdBytes = 8;  // as the list of tokens shows it
+  return absl::StrCat("token ", absl::BytesToHexString(token.digest().substr(0, kIdBytes)), " of user ",
                       QuoteName(token.user()));
 }
 

@@ -180,6 +180,8 @@ class Kernel {
 
   // --- Reads of this member's state that work as in storage::Store ---
   virtual ClientError ListLeases(const Caller& caller, std::vector<storage::LeaseInfo>* leases) = 0;
+  // Leaves out the leases for which ListLeases() would refuse.
+  virtual std::vector<storage::LeaseInfo> ReadableLeases(const Caller& caller) = 0;
   virtual ClientError KeysOfLease(const Caller& caller, storage::LeaseId id,
                                   std::vector<std::string>* keys) = 0;
   // These four calls and AddSystemListener() check nothing. The API must check what it shows of their data.

@@ -79,6 +79,13 @@ class MemberKernel : public Kernel {
     *leases = std::move(all);
     return ClientError::kOk;
   }
+  std::vector<storage::LeaseInfo> ReadableLeases(const Caller& caller) final {
+    std::vector<storage::LeaseInfo> leases = store().Leases();
+    std::erase_if(leases, [&](const storage::LeaseInfo& lease) {
+      return rights().Ask(caller, NeedToRead(lease.id)) != ClientError::kOk;
+    });
+    return leases;
+  }
   ClientError KeysOfLease(const Caller& caller, storage::LeaseId id, std::vector<std::string>* keys) final {
     const ClientError error = MayReadKeysOf(caller, id);
     if (error == ClientError::kOk) *keys = store().KeysOfLease(id);
@@ -103,9 +110,11 @@ class MemberKernel : public Kernel {
   }
 
  private:
+  static storage::Need NeedToRead(storage::LeaseId id) {
+    return {.kind = storage::Need::Kind::kReadLeaseKeys, .lease = id.value()};
+  }
   ClientError MayReadKeysOf(const Caller& caller, storage::LeaseId id) {
-    return rights().Check(caller,
-                          storage::Need{.kind = storage::Need::Kind::kReadLeaseKeys, .lease = id.value()});
+    return rights().Check(caller, NeedToRead(id));
   }
 };
 

@@ -131,6 +131,10 @@ Refusal Rights::Refuse(const Caller& caller, ClientError error, storage::NeedSou
 void Rights::Refuse(const Caller& caller, const Refusal& refusal, std::string_view target) {
   ++refusals_;
   if (CallRights* call = caller.call_rights()) call->refusal = refusal;
+  // That is how the console and the command learn that they need a login, and it would bury real refusals.
+  if (refusal.error == ClientError::kUserEmpty && caller.route() != nullptr &&
+      caller.route()->name.ends_with("/cairn.v1.Access/WhoAmI"))
+    return;
   audit_.Record({.caller = caller, .target = target, .result = refusal.error, .is_refusal = true});
 }
 

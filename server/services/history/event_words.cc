@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/instance/calls.h"
 #include "common/instance/conventions.h"
 #include "common/instance/ports.h"
 #include "common/message_text.h"
@@ -137,6 +140,25 @@ bool HasSameMetadata(const v1::Instance& before, const v1::Instance& after) {
          });
 }
 
+// "weight 5, was 1; no rack, was 12; zone=b, was none"
+std::string CauseOfEdit(const v1::Instance& before, const v1::Instance& after) {
+  std::vector<std::string> parts;
+  for (const auto& [key, value] : after.metadata()) {
+    const auto old = before.metadata().find(key);
+    const bool is_new = old == before.metadata().end();
+    if (is_new || old->second != value)
+      parts.push_back(absl::StrCat(key, "=", value, ", was ", is_new ? "none" : old->second));
+  }
+  for (const auto& [key, value] : before.metadata()) {
+    if (!after.metadata().contains(key)) parts.push_back(absl::StrCat("no ", key, ", was ", value));
+  }
+  std::ranges::sort(parts);
+  if (meaning::WeightOf(after) != meaning::WeightOf(before))
+    parts.insert(parts.begin(),
+                 absl::StrCat("weight ", meaning::WeightOf(after), ", was ", meaning::WeightOf(before)));
+  return absl::StrJoin(parts, "; ");
+}
+
 struct KindAndCause {
   Event::Kind kind = Event::KIND_UNSPECIFIED;
   std::string cause = {};
@@ -159,10 +181,8 @@ KindAndCause Classify(const InstanceChanged& change, const storage::ChangeAuthor
       (IsTakenOutByHand(after) && before.note() != after.note()) ||
       change.before->address_is_taken != change.after->address_is_taken)
     return {Event::KIND_CHANGED, CauseOfState(*change.before, *change.after)};
-  if (after.weight() != before.weight() || after.has_weight() != before.has_weight())
-    return {Event::KIND_EDITED,
-            absl::StrCat("weight ", after.weight(), HasSameMetadata(before, after) ? "" : " and metadata")};
-  if (!HasSameMetadata(before, after)) return {Event::KIND_EDITED, "metadata"};
+  if (meaning::WeightOf(after) != meaning::WeightOf(before) || !HasSameMetadata(before, after))
+    return {Event::KIND_EDITED, CauseOfEdit(before, after)};
   return {};
 }
 

@@ -70,7 +70,7 @@ class InstanceConditions {
         selector_(request.selector()),
         address_(request.address()),
         is_empty_(request.id().empty() && request.address().empty() && request.search().empty() &&
-                  request.selector().ByteSizeLong() == 0) {
+                  request.port() == 0 && request.selector().ByteSizeLong() == 0) {
     for (const std::string& text : request.search()) texts_.push_back(absl::AsciiStrToLower(text));
   }
 
@@ -83,12 +83,18 @@ class InstanceConditions {
       const std::string_view line = lines.substr(0, lines.find('\n') + 1);
       lines.remove_prefix(line.size());
       if (HasAllTexts(line) && (request_.id().empty() || id == request_.id()) &&
-          address_.Matches(instance->shown.address()) && selector_.Matches(instance->shown))
+          address_.Matches(instance->shown.address()) && selector_.Matches(instance->shown) &&
+          HasPort(instance->shown))
         visit(instance->shown);
     }
   }
 
  private:
+  bool HasPort(const v1::Instance& instance) const {
+    return request_.port() == 0 ||
+           std::ranges::count(instance.ports(), request_.port(), &v1::Port::number) > 0;
+  }
+
   bool HasAllTexts(std::string_view lines) const {
     return std::ranges::all_of(texts_, [lines](const std::string& text) {
       return memmem(lines.data(), lines.size(), text.data(), text.size()) != nullptr;

@@ -41,6 +41,12 @@ void VisitSelectedServices(const Catalog& catalog, const Visible& visible,
   });
 }
 
+size_t DrainingOf(const CatalogService& service) {
+  return static_cast<size_t>(std::ranges::count_if(service.troubled, [](const auto& entry) {
+    return entry.second->shown.state() == v1::INSTANCE_STATE_DRAINING;
+  }));
+}
+
 // Returns false if the page is full.
 bool AddServiceSummary(const CatalogService& service, const v1::ListServicesRequest& request,
                        v1::ListServicesResponse* response) {
@@ -61,6 +67,9 @@ bool AddServiceSummary(const CatalogService& service, const v1::ListServicesRequ
     summary->add_tags(tag);
   }
   summary->set_degraded(service.held > 0);
+  if (service.held > 0) summary->set_held(static_cast<uint32_t>(service.held));
+  if (const size_t draining = DrainingOf(service); draining > 0)
+    summary->set_draining(static_cast<uint32_t>(draining));
   summary->set_mod_revision(Catalog::ModRevisionOf(service).value());
   return true;
 }
@@ -95,19 +104,22 @@ v1::ListServicesResponse ListServicesOf(const Catalog& catalog, const Visible& v
     });
     return response;
   }
-  std::vector<const CatalogService*> services;
+  // A drain is planned, so a service with only drains comes after those with failures.
+  std::vector<std::pair<double, const CatalogService*>> services;
   v1::ServiceCounts& counts = *response.mutable_counts();
   VisitSelectedServices(catalog, visible, request, [&](const CatalogService& service) {
-    services.push_back(&service);
     const double share = HealthyShareOf(&service);
+    const bool has_no_failure =
+        share == 1 || (share > 0 && service.healthy + DrainingOf(service) == service.instances.size());
+    services.emplace_back(has_no_failure ? 1 + share : share, &service);
     if (share == 0) counts.set_failing(counts.failing() + 1);
     if (share > 0 && share < 1) counts.set_partly_healthy(counts.partly_healthy() + 1);
     return true;
   });
   counts.set_total(static_cast<uint32_t>(services.size()));
-  std::ranges::stable_sort(services, {}, HealthyShareOf);
+  std::ranges::stable_sort(services, {}, [](const auto& ranked) { return ranked.first; });
   for (size_t place = request.offset(); place < services.size(); ++place) {
-    if (!AddServiceSummary(*services[place], request, &response)) break;
+    if (!AddServiceSummary(*services[place].second, request, &response)) break;
   }
   return response;
 }

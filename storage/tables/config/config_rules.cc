@@ -163,7 +163,20 @@ class DraftEditor {
   std::map<std::string, ConfigDraftItem> items_;
 };
 
-ClientError DiscardDraft(const std::string& draft, ConfigTables* tables, ConfigResult* result) {
+// `revision` 0 demands nothing.
+ClientError CheckDraftRevision(const std::string& draft, int64_t revision, ConfigTables* tables) {
+  if (revision == 0) return ClientError::kOk;
+  int64_t edited = 0;
+  if (!tables->Draft(draft, &edited).has_value()) return ClientError::kConfigDraftNotFound;
+  return edited == revision ? ClientError::kOk : ClientError::kConfigConflict;
+}
+
+ClientError DiscardDraft(const internal::ConfigDraftDiscard& command, ConfigTables* tables,
+                         ConfigResult* result) {
+  const std::string& draft = command.draft();
+  if (const ClientError error = CheckDraftRevision(draft, command.draft_revision(), tables);
+      error != ClientError::kOk)
+    return error;
   if (!tables->Draft(draft).has_value()) return ClientError::kConfigDraftNotFound;
   tables->DeleteDraft(draft);
   const std::optional<ConfigHead> head = tables->Head();
@@ -218,9 +231,13 @@ ClientError ApplyConfigChange(const ConfigCommand& command, const std::string& o
   switch (command.change_case()) {
     case ConfigCommand::kEditDraft:
       if (!IsConfigName(command.edit_draft().draft())) return ClientError::kConfigInvalid;
+      if (const ClientError error = CheckDraftRevision(command.edit_draft().draft(),
+                                                       command.edit_draft().draft_revision(), &tables);
+          error != ClientError::kOk)
+        return error;
       return DraftEditor(command.edit_draft(), command.now_ms(), owner, &tables).Run(out);
     case ConfigCommand::kDiscardDraft:
-      return DiscardDraft(command.discard_draft().draft(), &tables, out);
+      return DiscardDraft(command.discard_draft(), &tables, out);
     case ConfigCommand::kRejectDraft:
       return RejectDraft(command.reject_draft(), command.now_ms(), &tables, out);
     case ConfigCommand::kPublish:

@@ -74,7 +74,9 @@ void NoteConfigChange(const internal::ConfigCommand& command, const internal::Co
       note(NoteOnRollout("rollout.aborted", *before.rollout, command.publish().author(),
                          absl::StrCat("release ", result.release().number(), " was published instead")));
     }
-    note(NoteOnPublication(command.publish(), result));
+    ChangeNote published = NoteOnPublication(command.publish(), result);
+    published.item = command.publish().draft();
+    note(std::move(published));
   } else if (command.has_move_rollout()) {
     const internal::ConfigRolloutMove& move = command.move_rollout();
     const internal::ConfigRolloutRecord& rollout = result.head().rollout();

@@ -155,3 +155,23 @@ def test_random_rebases_keep_the_changes_of_both_sides(config, name):
         config.Publish(namespace=name, draft="draft")
         merged = released | {key: drafted.get(key) for key in changed.difference(drop)}
         assert values_of(config, name) == {key: value for key, value in merged.items() if value is not None}
+
+
+@pytest.mark.parametrize("verb", ["discard", "restart"])
+def test_the_end_of_a_draft_can_demand_its_revision(cli, cluster, config, name, verb):
+    cairn = client_of(cli, cluster)
+    seen = config.EditDraft(namespace=name, edit=edit_of({"a": "1"})).draft.revision
+    now = config.EditDraft(namespace=name, edit=edit_of({"b": "1"})).draft.revision
+    assert "has changed meanwhile" in cairn("config", "draft", verb, name, f"--draft-revision={seen}", code=1).stderr
+    assert config.GetDraft(namespace=name).draft.edits == 2
+    cairn("config", "draft", verb, name, f"--draft-revision={now}")
+    assert outcome(config.GetDraft, namespace=name) != OK or config.GetDraft(namespace=name).draft.edits == 0
+
+
+def test_a_draft_that_is_up_to_date_drops_single_edits(config, name):
+    config.Publish(namespace=name, edit=edit_of({"a": "1", "b": "1", "c": "1"}))
+    config.EditDraft(namespace=name, edit=edit_of({"a": "2", "b": None, "d": "2"}))
+    assert 'does not change item "c"' in outcome(config.RebaseDraft, namespace=name, drop=["c"])[1]
+    config.RebaseDraft(namespace=name, drop=["a", "b"])
+    config.Publish(namespace=name, draft="draft")
+    assert values_of(config, name) == {"a": "1", "b": "1", "c": "1", "d": "2"}

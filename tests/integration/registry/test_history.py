@@ -68,7 +68,7 @@ def test_each_change_has_its_cause_and_outlives_the_service(cairn, cluster):
     assert [each for each in story(cairn, "life") if each[0] not in ("waits", "released")] == [
         ("registered", ""),
         ("warning", "reported by the instance: disk at 91%"),
-        ("edited", "weight 5"),
+        ("edited", "weight 5, was 1"),
         ("draining", "moves"),
         ("warning", "the drain has ended"),
         ("critical", "set by hand: wrong data"),

@@ -165,10 +165,25 @@ def test_a_search_and_the_list_of_leases_need_rights(server):
         page = team.Admin.ListLeases(offset=1, limit=1)
         assert (list(page.ids), page.total) == ([20], 3)
         root.KV.Put(key=b"hidden", lease=10)
-        assert outcome(team.Admin.ListLeases) == outcome(team.Lease.LeaseLeases) != OK
+        assert outcome(team.Lease.LeaseLeases) != OK
+        assert (list(team.Admin.ListLeases().ids), root.Admin.ListLeases().total) == ([20, 30], 3)
+        assert outcome(cluster.caller().Admin.ListLeases) != OK
         for key in (b"z", b"a"):
             root.KV.Put(key=key, lease=10)
         page = root.Admin.ListLeaseKeys(id=10, offset=1, limit=1)
         assert (list(page.keys), page.total) == ([b"hidden"], 3)
         assert not root.Admin.ListLeaseKeys(id=10, offset=4).keys and not root.Admin.ListLeaseKeys(id=11).total
         assert outcome(team.Admin.ListLeaseKeys, id=10) == outcome(team.Lease.LeaseTimeToLive, ID=10, keys=True) != OK
+
+
+def test_a_search_by_port_finds_each_port_of_an_instance(registry):
+    ports = {"one": [80], "two": [81, 82]}
+    register(registry, *(instance("ported", name, ports=[{"number": n} for n in own]) for name, own in ports.items()))
+    for port, names in ((80, ["one"]), (82, ["two"]), (83, []), (0, ["one", "two"])):
+        assert [each.id for each in registry.ListInstances(service="ported", port=port).instances] == names
+
+
+def test_a_new_registration_replaces_nothing(cairn, registry):
+    cairn("service", "register", "fresh", "10.0.0.1:80", "--id=a", "--new")
+    assert "exists already" in cairn("service", "register", "fresh", "10.0.0.2:80", "--id=a", "--new", code=1).stderr
+    assert [each.address for each in registry.Discover(service="fresh").instances] == ["10.0.0.1"]

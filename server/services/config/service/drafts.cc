@@ -59,6 +59,20 @@ std::vector<std::string> ChangedSince(const Candidate& seen, const Candidate& cu
   return keys;
 }
 
+absl::Status DraftHasChanged(const std::string& name, const std::string& draft) {
+  return absl::AbortedError(absl::StrCat(name, ": the draft ", QuotedInMessage(draft),
+                                         " has changed meanwhile, so it stays as it is. Read it again"));
+}
+
+// Returns the revision for the command. Below level 15, no command can demand one, and only this member
+// checks.
+absl::StatusOr<int64_t> DemandedRevision(MemberKernel& kernel, const std::string& name,
+                                         const std::string& draft, int64_t revision) {
+  if (revision == 0 || kernel.store().level() >= storage::Level::kSafeChoices) return revision;
+  if (VersionOfDraft(kernel, name, draft).revision > revision) return DraftHasChanged(name, draft);
+  return 0;
+}
+
 }  // namespace
 
 // --- Editing ---
@@ -202,6 +216,10 @@ void Drafts::ProposeEdit(const Caller& caller, DraftChange change, Done<v1::Edit
   edit->mutable_edit()->Swap(change.request.mutable_edit());
   edit->set_author(rights_.AuthorOf(caller, change.request.author()));
   edit->set_restart(change.request.restart());
+  const absl::StatusOr<int64_t> demanded =
+      DemandedRevision(store_.kernel(), command.namespace_(), edit->draft(), change.request.draft_revision());
+  if (!demanded.ok()) return done(demanded.status());
+  edit->set_draft_revision(*demanded);
   if (change.request.has_comment()) edit->set_comment(change.request.comment());
   edit->set_is_rebase(change.is_rebase && store_.kernel().store().level() >= storage::Level::kSafeChoices);
   if (edit->edit().has_guard()) edit->set_guard(StoredGuard(edit->edit().guard()));
@@ -220,9 +238,11 @@ void Drafts::ProposeEdit(const Caller& caller, DraftChange change, Done<v1::Edit
   store_.Propose(
       caller, std::move(command),
       [this, change = std::move(change), done = std::move(done)](auto result, Revision revision) mutable {
-        if (!result.ok()) return done(result.status());
         const std::string& name = change.request.namespace_();
         const std::string& draft = change.request.draft();
+        if (result.status() == ConfigStatus(name, ClientError::kConfigConflict))
+          return done(DraftHasChanged(name, draft));
+        if (!result.ok()) return done(result.status());
         v1::EditDraftResponse response;
         *response.mutable_header() = store_.Header(revision);
         *response.mutable_draft() = ShownDraft(name, draft, result->draft(), revision);
@@ -256,9 +276,10 @@ void Drafts::RebaseDraft(const Caller& caller, v1::RebaseDraftRequest request,
               absl::StatusOr<DraftChange> change =
                   PlanRebase(caller, request, *found, response.mutable_conflicts());
               if (!change.ok()) return done(change.status());
-              // A draft on the current release is written again only to give its secrets the first key.
-              const bool is_needed =
-                  change->checked_release != found->draft().base() || SetsSecrets(found->edit());
+              // A draft on the current release is written again only to drop edits, or to give its secrets
+              // the first key.
+              const bool is_needed = change->checked_release != found->draft().base() ||
+                                     SetsSecrets(found->edit()) || !request.drop().empty();
               if (request.dry_run() || !is_needed) return done(std::move(response));
               RestartDraft(
                   caller, *std::move(change), *found,
@@ -341,7 +362,9 @@ absl::StatusOr<Drafts::DraftChange> Drafts::PlanRebase(const Caller& caller,
   std::optional<Candidate> known_base;
   if (base != nullptr || draft.base() == 0) known_base = CandidateOf(base.get());
   absl::StatusOr<v1::ConfigEdit> edit =
-      RebaseEdit(found.edit(), known_base, CandidateOf(current.get()), request, value_of, conflicts);
+      draft.base() == head.current() && !request.drop().empty() && request.keep().empty()
+          ? WithoutEdits(found.edit(), CandidateOf(current.get()), request, value_of)
+          : RebaseEdit(found.edit(), known_base, CandidateOf(current.get()), request, value_of, conflicts);
   if (!edit.ok()) return edit.status();
   conflicts->set_from(head.current());
   std::vector<std::string> were_in_clear;
@@ -355,8 +378,8 @@ absl::StatusOr<Drafts::DraftChange> Drafts::PlanRebase(const Caller& caller,
   if (!status.ok()) return status;
 
   DraftChange change{.request = {}, .checked_release = head.current(), .is_rebase = true};
-  change.decides_conflict = !conflicts->items().empty() || conflicts->more() || conflicts->schema_changed() ||
-                            conflicts->parents_changed();
+  change.decides_conflict = !request.drop().empty() || !conflicts->items().empty() || conflicts->more() ||
+                            conflicts->schema_changed() || conflicts->parents_changed();
   if (const internal::ConfigEditors* editors = protections_.EditorsOf(name, draft.draft()))
     change.rebased_editors = *editors;
   if (!were_in_clear.empty()) change.warnings.push_back(WasInClearWarning(were_in_clear));
@@ -408,9 +431,18 @@ void Drafts::DiscardDraft(const Caller& caller, const v1::DiscardDraftRequest& r
   if (!status.ok()) return done(status);
   ConfigCommand command;
   command.set_namespace_(request.namespace_());
-  command.mutable_discard_draft()->set_draft(DraftOrDefault(request.draft()));
+  internal::ConfigDraftDiscard& discard = *command.mutable_discard_draft();
+  discard.set_draft(DraftOrDefault(request.draft()));
+  const absl::StatusOr<int64_t> demanded =
+      DemandedRevision(store_.kernel(), request.namespace_(), discard.draft(), request.draft_revision());
+  if (!demanded.ok()) return done(demanded.status());
+  discard.set_draft_revision(*demanded);
+  std::string draft = discard.draft();
   store_.Propose(caller, std::move(command),
-                 [this, done = std::move(done)](auto result, Revision revision) mutable {
+                 [this, name = request.namespace_(), draft = std::move(draft), done = std::move(done)](
+                     auto result, Revision revision) mutable {
+                   if (result.status() == ConfigStatus(name, ClientError::kConfigConflict))
+                     return done(DraftHasChanged(name, draft));
                    if (!result.ok()) return done(result.status());
                    v1::DiscardDraftResponse response;
                    *response.mutable_header() = store_.Header(revision);

@@ -143,4 +143,24 @@ absl::StatusOr<v1::ConfigEdit> RebaseEdit(const v1::ConfigEdit& drafted, const s
   return Rebaser(drafted, base, current, choices, value_of).Run(conflicts);
 }
 
+absl::StatusOr<v1::ConfigEdit> WithoutEdits(const v1::ConfigEdit& drafted, const Candidate& current,
+                                            const v1::RebaseDraftRequest& request, ValueOfSecret value_of) {
+  // This turns `clear` into single removals.
+  v1::ConfigDiff no_conflicts;
+  absl::StatusOr<v1::ConfigEdit> edit = RebaseEdit(drafted, current, current, {}, value_of, &no_conflicts);
+  if (!edit.ok()) return edit;
+  for (const std::string& key : std::set(request.drop().begin(), request.drop().end())) {
+    if (const auto set = std::ranges::find(edit->set(), key, &v1::ConfigItem::key);
+        set != edit->set().end()) {
+      edit->mutable_set()->erase(set);
+    } else if (const auto removed = std::ranges::find(edit->remove(), key); removed != edit->remove().end()) {
+      edit->mutable_remove()->erase(removed);
+    } else {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the draft does not change item ", QuotedInMessage(key)));
+    }
+  }
+  return edit;
+}
+
 }  // namespace cairn::server

@@ -28,6 +28,10 @@ absl::StatusOr<v1::ConfigEdit> RebaseEdit(const v1::ConfigEdit& drafted, const s
                                           const Candidate& current, const v1::RebaseDraftRequest& choices,
                                           ValueOfSecret value_of, v1::ConfigDiff* conflicts);
 
+// For a draft on the current release: returns its edits without those of the items in `request.drop`.
+absl::StatusOr<v1::ConfigEdit> WithoutEdits(const v1::ConfigEdit& drafted, const Candidate& current,
+                                            const v1::RebaseDraftRequest& request, ValueOfSecret value_of);
+
 }  // namespace cairn::server
 
 #endif  // CAIRN_SERVER_SERVICES_CONFIG_SERVICE_REBASE_H_
