@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import urllib.parse
 
+from harness.auth import password_of
 from harness.cluster import free_port
 from harness.waiting import wait_until
 from selenium import webdriver
@@ -17,7 +18,7 @@ from selenium.webdriver.support.select import Select
 PATIENCE_SECONDS = 60
 # The console does not repeat an action that an election has cut off, so a busy machine must not cause elections.
 MEMBER_FLAGS = ["--election-timeout=5000"]
-DESKTOP, PHONE = (1440, 900), (390, 800)
+DESKTOP, LAPTOP, PHONE = (1440, 900), (1280, 800), (390, 800)
 WRONG_COMMAND_LINE = 2
 
 # A page that parsed this text as HTML would get the attribute data-injected.
@@ -46,6 +47,18 @@ return [...(root?.querySelectorAll(arguments[0]) ?? [])].map((element) => elemen
 """
 _TEXTS = """
 return [...document.querySelectorAll(arguments[0])].map((element) => element.innerText ?? element.textContent);
+"""
+_INTERCEPT = """
+const [path, loses] = arguments, real = fetch;
+const released = new Promise((resolve) => (window.releaseAnswer = resolve));
+window.fetch = async (url, options) => {
+  const answer = await real(url, options);
+  if (!url.endsWith(path)) return answer;
+  window.fetch = real;
+  if (loses) throw new TypeError("Failed to fetch");
+  await released;
+  return answer;
+};
 """
 
 
@@ -122,6 +135,17 @@ class Console:
         finally:
             self.driver.close()
             self.driver.switch_to.window(first)
+
+    @contextlib.contextmanager
+    def slow_answer(self, path):
+        """The next call to the path takes effect, and its answer arrives when the block ends."""
+        self.script(_INTERCEPT, path, False)
+        yield
+        self.script("releaseAnswer()")
+
+    def lose_answer(self, path):
+        """The next call to the path takes effect, and its answer never arrives."""
+        self.script(_INTERCEPT, path, True)
 
     def texts(self, selector):
         return self.script(_TEXTS, selector)
@@ -224,11 +248,11 @@ class Console:
         self.check_command(command)
         return command
 
-    def run_command(self, command, endpoint, *options):
+    def run_command(self, command, endpoint, *options, typed=""):
         """Runs a command of the console in bash."""
         words = [self._cli, "--endpoints", endpoint, *options]
         script = f'words=("$@"); cairn() {{ exec "${{words[@]}}" "$@"; }}; {command}'
-        options = {"input": "", "capture_output": True, "text": True, "timeout": PATIENCE_SECONDS}
+        options = {"input": typed, "capture_output": True, "text": True, "timeout": PATIENCE_SECONDS}
         return subprocess.run(["bash", "-c", script, "bash", *words], check=False, **options)
 
     def check_command(self, command):
@@ -241,6 +265,15 @@ class Console:
         self.fill("User", user)
         self.fill("Password", password)
         self.click("Log in")
+
+    def become(self, user):
+        """Starts afresh with the login of a user of harness.auth."""
+        self.open("overview")
+        self.script("sessionStorage.clear()")
+        self.driver.refresh()
+        self.log_in(user, password_of(user))
+        self.expect(user, within="nav")
+        return self
 
     def check_clean(self):
         """Fails after a script error, a breach of the Content-Security-Policy, or an injection of HTML."""

@@ -3,7 +3,7 @@
 import base64
 import json
 
-from harness.auth import ask_http
+from harness.auth import ask_http, password_of
 from harness.waiting import wait_until
 
 
@@ -12,14 +12,19 @@ def encode(data):
 
 
 class Calls:
-    def __init__(self, endpoint):
+    def __init__(self, endpoint, token=None):
         self.endpoint = endpoint
+        self._headers = {"Authorization": f"Bearer {token}"} if token else {}
+
+    def log_in(self, user):
+        """Returns the calls of that user."""
+        return Calls(self.endpoint, self.post("/v3/auth/authenticate", name=user, password=password_of(user))["token"])
 
     def post(self, path, **body):
         """Repeats the call while an election makes the member unavailable."""
 
         def attempt():
-            status, _, text = ask_http(self.endpoint, "POST", path, body)
+            status, _, text = ask_http(self.endpoint, "POST", path, body, self._headers)
             return status < 503 and (status, text)
 
         status, text = wait_until(attempt, 60, f"an answer to {path}")
@@ -37,6 +42,14 @@ class Calls:
     def publish(self, namespace, items, edit=None, **fields):
         edit = {"set": [{"key": key, "value": value} for key, value in items.items()], **(edit or {})}
         return self.post("/v1/config/publish", namespace=namespace, edit=edit, **fields)
+
+    def edit_draft(self, namespace, items, edit=None, **fields):
+        edit = {"set": [{"key": key, "value": value} for key, value in items.items()], **(edit or {})}
+        return self.post("/v1/config/edit-draft", namespace=namespace, edit=edit, **fields)
+
+    def drafted(self, namespace, draft="draft"):
+        edit = self.post("/v1/config/draft", namespace=namespace, draft=draft)["edit"]
+        return {item["key"]: item["value"] for item in edit["set"]}
 
     def items(self, namespace):
         return {item["key"]: item["value"] for item in self.post("/v1/config/get", namespace=namespace)["items"]}

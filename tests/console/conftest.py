@@ -12,7 +12,7 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent), str(pathlib.Path(_
 from browser import MEMBER_FLAGS, Console, chromium  # noqa: E402
 from calls import Calls  # noqa: E402
 from harness import Cluster, find_build_directory, find_server  # noqa: E402
-from harness.auth import send_http  # noqa: E402
+from harness.auth import grant, secured, send_http  # noqa: E402
 from harness.mock_prometheus import MockPrometheus  # noqa: E402
 from harness.secret_keys import new_key, write_keys  # noqa: E402
 
@@ -46,6 +46,27 @@ def calls(cluster):
 def console(driver, cluster):
     opened = Console(driver, cluster.endpoints[0], str(find_build_directory() / "cairn"))
     yield opened
+    opened.check_clean()
+
+
+@pytest.fixture(scope="session")
+def guarded():
+    """A member with authentication, on which ann and bob may release every configuration."""
+    with secured(find_server(None), flags=MEMBER_FLAGS) as running:
+        running.ann = running.user("ann").Config
+        running.user("bob")
+        for user in ("ann", "bob"):
+            for action in ("draft", "publish", "rollout"):
+                grant(running.root, user, f"config {action}", prefix=True)
+        running.calls_of = Calls(running.endpoints[0]).log_in
+        yield running
+
+
+@pytest.fixture
+def logged_in(driver, guarded):
+    """Returns the console of a user of `guarded`."""
+    opened = Console(driver, guarded.endpoints[0], str(find_build_directory() / "cairn"))
+    yield opened.become
     opened.check_clean()
 
 

@@ -122,6 +122,8 @@ def test_refusals_are_messages_and_replace_the_data(console, cluster):
     cluster.root.Auth.UserRevokeRole(name="reader", role="reader")
     console.expect("Refused", within="[role=alert]")
     console.expect_gone("readable")
+    console.open("leases")
+    console.click("Discard my edit")
     for page in ("access", "audit"):
         console.open(page)
         console.wait(lambda page=page: console.driver.title.lower().startswith(page), page)

@@ -142,7 +142,7 @@ def test_the_dialog_proposes_a_guard(console, calls, watch):
     watch("config", namespace=name, id="a")
     console.open("config", namespace=name, item="port")
     console.act("Edit", {"Value": "81"})
-    assert console.act("Roll out in steps", {"Steps": "100%"}).endswith("--max-rejected 0 --bake 10m")
+    assert "--max-rejected 0 --bake 10m --draft-revision" in console.act("Roll out in steps", {"Steps": "100%"})
     console.expect("0 of 1 selected client", "keep crashing, or stay away")
     assert report(calls, name, "a", rejected=True)
     console.expect("is aborted")
@@ -156,9 +156,9 @@ def test_a_rollout_shows_live_counts_and_is_completed(console, calls, watch):
     watch("config", namespace=name, id="d", zone="north")
     console.open("config", namespace=name, item="port")
     console.act("Edit", {"Value": "81"})
-    by_hand = {"Steps": "label:canary=yes\nzone:north", "Rejections allowed": "5", "Minutes for each step": ""}
+    by_hand = {"Steps": "label:canary=yes\nzone:north", "Rejections allowed": "5", "Time for each step": ""}
     command = console.act("Roll out in steps", by_hand)
-    assert command.endswith("--step label:canary=yes --step zone:north --max-rejected 5")
+    assert "--step label:canary=yes --step zone:north --max-rejected 5 --draft-revision" in command
     console.expect("Release 2 is rolling out", "0 of 3 selected clients", "More than 5 rejections")
     assert report(calls, name, "a")
     assert report(calls, name, "b", rejected=True, reason="the port is closed")
@@ -183,8 +183,8 @@ def test_a_rollout_with_a_clock_is_paused_and_shows_its_canaries_and_unhealthy_i
         watch("config", namespace=name, id=client, labels="canary:yes")
     console.open("config", namespace=name, item="port")
     console.act("Edit", {"Value": "81"})
-    fields = {"Steps": "label:canary=yes", "Minutes for each step": "10", "Service": "clocked"}
-    assert console.act("Roll out in steps", fields).endswith("--bake 10m --service clocked")
+    fields = {"Steps": "label:canary=yes", "Time for each step": "10m", "Service": "clocked"}
+    assert "--bake 10m --service clocked --draft-revision" in console.act("Roll out in steps", fields)
     console.expect("waits for clients to apply the release", "2. 100%", "The step's deadline")
     console.expect(HTML, within=".canaries")
     assert report(calls, name, "a")

@@ -5,8 +5,10 @@ import gzip
 import http.client
 
 import pytest
+from harness.auth import ask_http
 from selenium.common.exceptions import JavascriptException
 
+HEADER_BYTES = 300
 FILES = {
     "": "text/html",
     "/": "text/html",
@@ -58,7 +60,7 @@ def test_other_paths_are_not_found(cluster, path):
     assert get(cluster.endpoints[0], path)[0] == 404
 
 
-def test_the_first_view_takes_at_most_200_kb_and_only_from_the_member(console):
+def test_the_first_view_takes_at_most_200_kb_and_only_from_the_member(console, calls):
     console.devtools("Network.clearBrowserCache")
     console.driver.get(console.url)
     console.expect("Members")
@@ -66,7 +68,11 @@ def test_the_first_view_takes_at_most_200_kb_and_only_from_the_member(console):
     first = {entry["name"]: entry["transferSize"] for entry in reversed(entries)}
     assert all(name.startswith(console.url.removesuffix("console")) for name in first)
     assert first[f"{console.url}/console.js"] > 10_000
-    # A cluster that has run for a while also sends 90 samples of each member, each of less than 200 bytes.
+    # The overview has the samples of the time that this cluster has run. Five members send at most 90 each, of less
+    # than 200 bytes.
+    overview = "/cairn.v1.Overview/GetOverview"
+    bare = ask_http(calls.endpoint, "POST", overview, {"samplesAfterUnixMs": 1 << 60})[2]
+    first[console.url.removesuffix("/console") + overview] = len(bare) + HEADER_BYTES
     assert sum(first.values()) + 5 * 90 * 200 <= 200_000
 
 

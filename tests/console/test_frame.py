@@ -50,7 +50,10 @@ def test_an_instance_is_found_drained_and_deregistered_by_keyboard(console, call
     copied = console.wait(lambda: console.script("return navigator.clipboard.readText()"), "the clipboard")
     assert copied == "cairn service drain typed b"
     console.press(Keys.ENTER)
+    console.expect("Drain b", within="dialog")
+    console.press(Keys.ENTER)
     console.expect("End the drain")
+    console.expect("cairn service drain typed b --cancel", within=".cli")
 
     console.press(Keys.TAB, Keys.TAB, Keys.TAB, Keys.ENTER)
     console.expect("Deregister b?", within="dialog")

@@ -70,7 +70,7 @@ def test_an_address_shows_what_runs_on_the_host(console, calls):
     console.open("leases")
     console.expect("Leases")
     console.press(Keys.CONTROL, "k")
-    console.fill("Find or do", "10.7.0.7:8080")
+    console.fill("Find or do", "10.7.0.7")
     console.expect("instances at this address", within="dialog")
     console.press(Keys.ENTER)
     console.expect_rows(["down", "fine"])

@@ -1,39 +1,8 @@
 """Reviews, emergencies and deletions in the console. test_sign_on.py has two people of one user."""
 
-import pytest
-from browser import MEMBER_FLAGS, Console
-from harness import find_build_directory, find_server
-from harness.auth import grant, password_of, secured
 from harness.protections import edit_of
 
 HTML = "<b data-injected>down</b>"
-
-
-@pytest.fixture(scope="module")
-def guarded():
-    with secured(find_server(None), flags=MEMBER_FLAGS) as running:
-        running.ann = running.user("ann").Config
-        running.user("bob")
-        for user in ("ann", "bob"):
-            for action in ("draft", "publish", "rollout"):
-                grant(running.root, user, f"config {action}", prefix=True)
-        yield running
-
-
-@pytest.fixture
-def logged_in(driver, guarded):
-    console = Console(driver, guarded.endpoints[0], str(find_build_directory() / "cairn"))
-
-    def log_in(user):
-        console.open("overview")
-        console.script("sessionStorage.clear()")
-        console.driver.refresh()
-        console.log_in(user, password_of(user))
-        console.expect(user, within="nav")
-        return console
-
-    yield log_in
-    console.check_clean()
 
 
 def with_a_draft(guarded, name, edit):

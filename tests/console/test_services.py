@@ -47,12 +47,12 @@ def test_an_instance_is_registered_drained_set_and_deregistered(console, calls):
     console.open("service", service="life")
     fields = {"Instance id": "a", "Address": "[::2]:8080", "Zone": "south", "Tags": "blue, big"}
     command = console.act("Register", fields)
-    assert command == "cairn service register life '[::2]:8080' --id a --zone south --tag blue --tag big"
+    assert command == "cairn service register life '[::2]:8080' --id a --new --zone south --tag blue --tag big"
     instance = calls.instances("life")["a"]
     assert (instance["address"], instance["ports"][0]["number"], instance["zone"]) == ("::2", 8080, "south")
 
     console.click("a")
-    console.click("Drain")
+    console.act("Drain")
     console.expect("Drained")
     assert calls.instances("life")["a"]["draining"]
     console.click("End the drain")
@@ -99,7 +99,7 @@ def test_watches_show_which_service_uses_which(console, calls, watch):
     console.click("Dependencies", near="checkout")
     console.expect("frontend\tcheckout\tdefault\t2", "checkout\tbank\tdefault\t1")
     console.expect("bank", "0 of 1 healthy", within=".web .bad")
-    assert console.command() == "cairn service subscribers"
+    assert console.command() == "cairn service subscribers checkout"
 
 
 def test_html_in_services_is_shown_as_text(console, calls, watch):
@@ -133,7 +133,7 @@ def test_the_history_draws_the_healthy_count_beside_events_and_releases(console,
     calls.post("/v1/registry/deregister", instances=[{"service": "past", "id": HTML}])
     console.open("service", service="past", instance="stays")
     console.expect("Registered", "State since", within="aside")
-    console.click("History")
+    console.click("History", near="past")
     console.expect("Healthy instances", "1 of 1", "The events of past reach back to", "past/prod/shop", "a new pool")
     assert console.texts("section:first-of-type tbody td:nth-of-type(3)")[:2] == ["removed", "draining"]
     assert HTML in console.texts("tbody td")

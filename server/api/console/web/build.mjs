@@ -31,6 +31,11 @@ function bundle(entryPoints, format) {
     bundle: true,
     minify: true,
     target: "es2022",
+    // Calls of h() are smaller than those of the automatic runtime, which tsconfig.json names for the types.
+    tsconfigRaw: {},
+    jsxFactory: "h",
+    jsxFragment: "Fragment",
+    inject: ["preact"],
     outdir: "dist",
     write: false,
   };

@@ -32,6 +32,9 @@ export function cairn(subcommand: string, words: Word[] = [], flags: Flags = {})
   return ["cairn", subcommand, ...rest].join(" ");
 }
 
+/** Gives the command a file with this text as its standard input. */
+export const withInput = (command: string, text: string) => `${command} <<<${quote(text)}`;
+
 /** Quotes a key or a value for a line of `cairn txn`. */
 export function txnWord(bytes: Bytes): string {
   return `"${escaped(bytes).replaceAll('"', '\\"')}"`;

@@ -27,8 +27,23 @@ export function time(unixMs: Numeric): string {
   const date = new Date(Number(unixMs));
   const clock = date.toLocaleTimeString("en-GB");
   if (date.toDateString() === new Date().toDateString()) return clock;
-  return `${date.toLocaleDateString("en-GB", { dateStyle: "medium" })} ${clock.slice(0, 5)}`;
+  return `${date.toLocaleDateString("en-GB", { dateStyle: "medium" })} ${clock}`;
 }
+
+/** The zone of all times, such as GMT+1. */
+export const ZONE = new Date().toLocaleTimeString("en-GB", { timeZoneName: "short" }).split(" ").slice(1).join(" ");
+
+const UNIT_SECONDS: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86400 };
+
+/** Reads a time such as 90s, 10m or 1d, as the command line does. */
+export function parsePeriod(text: string): number {
+  const [, number, unit = ""] = /^(\d+)\s*([smhd])$/.exec(text) ?? [];
+  const seconds = Number(number) * (UNIT_SECONDS[unit] ?? 0);
+  if (!(seconds > 0)) throw new Error(`“${text}” is no time. Write it like 90s, 10m or 1h.`);
+  return seconds;
+}
+
+export const formatPeriod = (seconds: number) => (seconds % 60 ? `${seconds}s` : `${seconds / 60}m`);
 
 /** Returns the id of a member or a lease as the command line shows it. */
 export function hexId(id: string): string {

@@ -28,11 +28,11 @@ import { ZooKeeperPage } from "./pages/zookeeper";
 import { type Params, route } from "./route";
 import { useStore } from "./store";
 import { restoreTheme } from "./theme";
-import { ActionDialog } from "./ui/action";
+import { ActionDialog } from "./ui/action_dialog";
 import { CommandBar } from "./ui/command_bar";
 import { Finder } from "./ui/finder";
 import { KeptInputNotice } from "./ui/kept_input";
-import { FindButton, LostMember, Navigation } from "./ui/navigation";
+import { FindButton, LostMember, Navigation, PhoneMenu } from "./ui/navigation";
 import { Head } from "./ui/parts";
 import { addShortcuts } from "./ui/shortcuts";
 import { escapeDrawnText } from "./ui/shown_text";
@@ -88,6 +88,7 @@ function Frame({ user }: { user: string }) {
         <Page params={params} />
       </main>
       <FindButton onClick={() => setFinding(true)} />
+      <PhoneMenu user={user} />
       <CommandBar />
       <ActionDialog />
       {isFinding && <Finder onClose={() => setFinding(false)} />}

@@ -3,13 +3,25 @@ import { Store } from "./store";
 
 export type Params = Record<string, string | undefined>;
 
-function parse(): { page: string; params: Params } {
+export interface Route {
+  page: string;
+  params: Params;
+}
+
+function parse(): Route {
   const [, page, query] = /^#\/([^?]*)\??(.*)$/.exec(location.hash) ?? [];
   return { page: page || "overview", params: Object.fromEntries(new URLSearchParams(query)) };
 }
 
 export const route = new Store(parse());
-addEventListener("hashchange", () => route.set(parse()));
+
+/** A page with unsaved text sets this. It returns true to stay, and may call `leave` later. */
+export const routeGuard = new Store<((next: Route, leave: () => void) => boolean) | undefined>(undefined);
+
+addEventListener("hashchange", ({ oldURL, newURL }) => {
+  if (routeGuard.value?.(parse(), () => location.assign(newURL))) history.replaceState(null, "", oldURL);
+  else route.set(parse());
+});
 
 /** Returns a link to a page. Empty parameters are left out. */
 export function href(page: string, params: Params = {}): string {

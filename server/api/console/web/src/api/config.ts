@@ -99,6 +99,8 @@ export interface ConfigSummary {
 }
 
 export interface Diff {
+  from: string;
+  to: string;
   items: { key: string; before?: Item; after?: Item }[];
   /** These two are filled only for a draft. */
   inherited?: Diff["items"];
@@ -250,6 +252,23 @@ export function findItems(request: ItemSearch) {
 
 export async function diffOf(request: { namespace: string; from?: string; to?: string; draft?: string }) {
   return (await config<{ diff: Diff }>("diff", { ...request, ...WITHHOLD })).diff;
+}
+
+/** Returns a release without its items and its schema, or undefined if it has left the history. */
+export async function releaseOf(namespace: string, number: string): Promise<Release | undefined> {
+  const page = { namespace, before: String(BigInt(number) + 1n), limit: 1 };
+  return (await config<{ releases: Release[] }>("history", page)).releases.find((each) => each.number === number);
+}
+
+export async function parentsOf(namespace: string, number: string): Promise<Release["parents"]> {
+  return number === "0" ? [] : ((await releaseOf(namespace, number))?.parents ?? []);
+}
+
+export function parentsText(parents: Release["parents"]): string {
+  return (
+    parents.map(({ namespace, release }) => (release === "0" ? namespace : `${namespace}@${release}`)).join(", ") ||
+    "none"
+  );
 }
 
 /** Turns the answer "not found" into undefined. */

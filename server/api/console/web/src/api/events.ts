@@ -9,6 +9,7 @@ export interface JournalEvent {
   type: string;
   name: string;
   item: string;
+  release: string;
   text: string;
   user: string;
   callerAddress: string;

@@ -1,5 +1,6 @@
 // Calls the member that served the page.
 import { Store } from "../store";
+import { plainError } from "./plain_errors";
 import { storedToken, storeToken } from "./stored_login";
 
 /** With the default election timeout, a member answers within 7 s, if only with an error. */
@@ -10,15 +11,15 @@ export class ApiError extends Error {
   /** `status` is the HTTP status, or 0 if the member did not answer. */
   constructor(
     readonly status: number,
-    message: string,
+    /** As the member has written it. */
+    readonly original: string,
   ) {
-    // Members keep etcd's prefix, because etcd's clients compare the text.
-    super(message.replace(/^etcdserver: /, ""));
+    super(plainError(original));
   }
 
   /** etcd's gateway reports a missing login with status 400. */
   get needsLogin(): boolean {
-    return this.status === 401 || this.message === "user name is empty";
+    return this.status === 401 || this.original.endsWith("user name is empty");
   }
 
   /** The user is logged in, but lacks a right. */

@@ -41,8 +41,10 @@ export function prefixRange(prefix: Bytes, from = prefix) {
   return { key: btoa(from || "\0"), range_end: btoa(prefixEnd(prefix)) };
 }
 
-export async function getKey(key: Bytes, revision?: string): Promise<KeyValue | undefined> {
-  return (await call<RangeResponse>("/v3/kv/range", { key: btoa(key), revision })).kvs?.map(decode)[0];
+/** The result's `revision` is the store's. */
+export async function readKey(key: Bytes, at?: string): Promise<{ kv?: KeyValue; revision: string }> {
+  const { kvs, header } = await call<RangeResponse>("/v3/kv/range", { key: btoa(key), revision: at });
+  return { kv: kvs?.map(decode)[0], revision: header.revision };
 }
 
 /** A key, or a folder: all keys that share a prefix up to the next slash. */
@@ -128,12 +130,12 @@ export async function keyHistory(newest: KeyValue, limit: number) {
   const versions = [newest];
   for (let last = newest; last.version > 1; ) {
     if (versions.length === limit) return { versions, end: "limit" };
-    const older = await getKey(last.key, String(BigInt(last.revision) - 1n)).catch((error: Error) => {
+    const older = await readKey(last.key, String(BigInt(last.revision) - 1n)).catch((error: Error) => {
       if (!error.message.includes("compacted")) throw error;
     });
-    if (!older) return { versions, end: "compacted" };
-    versions.push(older);
-    last = older;
+    if (!older?.kv) return { versions, end: "compacted" };
+    versions.push(older.kv);
+    last = older.kv;
   }
   return { versions, end: "created" };
 }
@@ -157,7 +159,9 @@ export function putKey(key: Bytes, value: Bytes, revision: string) {
   return compareAndSwap(key, revision, { request_put: put });
 }
 
-export function deleteKey(key: Bytes, revision: string) {
+/** Without a revision, it deletes whatever the key holds. */
+export function deleteKey(key: Bytes, revision?: string): Promise<unknown> {
+  if (revision === undefined) return call("/v3/kv/deleterange", { key: btoa(key) });
   return compareAndSwap(key, revision, { request_delete_range: { key: btoa(key) } });
 }
 

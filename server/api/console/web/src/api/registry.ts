@@ -13,6 +13,9 @@ export interface ServiceSummary extends ServiceName {
   tags: string[];
   moreTags?: number;
   degraded: boolean;
+  /** They have failed, and count in `healthy`. */
+  held?: number;
+  draining?: number;
 }
 
 export interface Check {
@@ -142,6 +145,7 @@ export interface InstanceSearch {
   service?: string;
   id?: string;
   address?: string;
+  port?: number;
   search?: string[];
   selector?: { zone?: string; version?: string; tags: string[] };
   onlyUnhealthy?: boolean;

@@ -1,5 +1,5 @@
 // The user's own rights, so that pages offer only what members would allow. Members still check every call.
-import type { Bytes } from "../bytes";
+import { type Bytes, prefixEnd } from "../bytes";
 import { Store, useStore } from "../store";
 import type { Grant, KeyPermission, Role } from "./access";
 
@@ -7,8 +7,9 @@ import type { Grant, KeyPermission, Role } from "./access";
 export type Need =
   | { config: "draft" | "publish" | "rollout" | "approve" | "reveal"; namespace?: string }
   | { service: "write"; namespace?: string; name?: string }
-  | { cluster: "operate" }
+  | { cluster: "read" | "operate" }
   | { keys: "write"; key?: Bytes }
+  | { keys: "read"; prefix: Bytes }
   | "root";
 
 /** The answer to WhoAmI. */
@@ -31,7 +32,8 @@ const gives = (grant: Grant, kind: string, action: string) =>
 /** Follows SubjectOf() in storage/auth/grant_set.cc. */
 function meets(grant: Grant, need: Exclude<Need, "root">): boolean {
   if (grant.kind === "KIND_EVERYTHING") return true;
-  if ("cluster" in need) return gives(grant, "CLUSTER", need.cluster);
+  if ("cluster" in need)
+    return need.cluster === "read" ? grant.kind === "KIND_CLUSTER" : gives(grant, "CLUSTER", need.cluster);
   if ("keys" in need) return false;
   const isCovered = !need.namespace || !grant.namespace || grant.namespace === need.namespace;
   if ("config" in need) {
@@ -47,11 +49,24 @@ function hasKey({ key: first, rangeEnd }: KeyPermission, key: Bytes): boolean {
   return end ? from <= key && (end === "\0" || key < end) : from === key;
 }
 
+/** Ranges that touch each other count as one. */
+function coversPrefix(ranges: KeyPermission[], prefix: Bytes): boolean {
+  const last = prefixEnd(prefix);
+  for (let from = prefix || "\0"; ; ) {
+    const range = ranges.find((each) => hasKey(each, from));
+    if (!range) return false;
+    from = atob(range.rangeEnd) || `${from}\0`;
+    if (from === "\0" || (last !== "\0" && from >= last)) return true;
+  }
+}
+
 function allows(who: Identity | undefined, need: Need): boolean {
   if (!who?.enabled || who.roles.includes("root")) return true;
   if (need === "root") return false;
+  const readable = who.rights.flatMap((role) => role.keys.filter((range) => range.read));
+  if ("prefix" in need && coversPrefix(readable, need.prefix)) return true;
   const writes = (range: KeyPermission) =>
-    "keys" in need && range.write && (need.key === undefined || hasKey(range, need.key));
+    "keys" in need && need.keys === "write" && range.write && (need.key === undefined || hasKey(range, need.key));
   return who.rights.some((role) => role.grants.some((grant) => meets(grant, need)) || role.keys.some(writes));
 }
 

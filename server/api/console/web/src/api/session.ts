@@ -131,7 +131,10 @@ async function tokenOf(name: string, password: string): Promise<string> {
 }
 
 /** Without a name, the password is a fixed token or a JWT. */
-export async function logIn(name: string, password: string, renewsBy?: Renewal): Promise<void> {
+export async function logIn(typedName: string, secret: string, renewsBy?: Renewal): Promise<void> {
+  // A pasted token often has a line end. A password can have blanks on purpose.
+  const name = typedName.trim();
+  const password = name ? secret : secret.trim();
   token.set("");
   if (!name && !/^[!-~]+$/.test(password)) throw new ApiError(401, "A token has only printable ASCII characters.");
   token.set(name ? await tokenOf(name, password) : password);

@@ -5,7 +5,8 @@ import { ONCE, useQuery } from "../api/query";
 import { unescaped } from "../bytes";
 import { cairn } from "../command";
 import { go, href, hrefWith, type Params } from "../route";
-import { Action, Input } from "../ui/action";
+import { Action } from "../ui/action";
+import { Input } from "../ui/fields";
 import { Head, Loaded, Search, Section, State, Warning } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
 import { ACTIONS, describeRights, RolePanel } from "./role_panel";
@@ -104,12 +105,12 @@ function CheckRight() {
   return (
     <section
       class="ask"
-      data-cli={questionCommand({ ...form, user: form.user || "USER", target: form.target || "NAME" })}
+      data-cli={questionCommand({ ...form, user: form.user.trim() || "USER", target: form.target.trim() || "NAME" })}
     >
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          setAsked(form);
+          setAsked({ ...form, user: form.user.trim(), target: form.target.trim() });
         }}
       >
         <Input field={{ label: "May this user", required: true }} value={form.user} set={(user) => change({ user })} />

@@ -4,7 +4,7 @@ import { access } from "../api/access";
 import { useQuery } from "../api/query";
 import type { Unanswered } from "../api/registry";
 import { cairn } from "../command";
-import { plural, time } from "../format";
+import { plural, time, ZONE } from "../format";
 import { hrefWith, offsetOf, type Params } from "../route";
 import { Choice, Facts, Head, Loaded, MissingMembers, Panel, Search, State } from "../ui/parts";
 import { type Column, OffsetPager, PAGE_ROWS, Table } from "../ui/table";
@@ -48,7 +48,7 @@ const shortCall = (event: AuditEvent) => event.call.replace(/\/(\w+\.)+(?=\w+\/)
 
 const COLUMNS: Column<AuditEvent>[] = [
   {
-    head: "Time",
+    head: `Time (${ZONE})`,
     width: 148,
     cell: (event) => (
       <>

@@ -15,7 +15,7 @@ import { Clients, clientsVerdict, Rejections, RevealReasons } from "./config_cli
 import { DeleteAction } from "./config_delete";
 import { ExportAction, ImportAction } from "./config_files";
 import { configCrumbs, DRAFT, MASK, SetItemAction, valueLine } from "./config_parts";
-import { RollbackAction } from "./config_rollback";
+import { WayBack } from "./config_rollback";
 import { editItem } from "./draft_edits";
 import { guardText } from "./guard_text";
 import { authorsText, demandsText, ExemptionMark } from "./protection";
@@ -140,10 +140,11 @@ function ItemPanel({ namespace, itemKey }: { namespace: string; itemKey: string 
 
 function Changes(request: { namespace: string; from: string; to: string }) {
   const query = useQuery([request], () => diffOf(request), ONCE);
-  return <Loaded query={query}>{(diff) => <ConfigDiff diff={diff} />}</Loaded>;
+  return <Loaded query={query}>{(diff) => <ConfigDiff namespace={request.namespace} diff={diff} />}</Loaded>;
 }
 
-function History({ summary, before }: { summary: Description["summary"]; before?: string }) {
+function History({ description, before }: { description: Description; before?: string }) {
+  const { summary, rollout, demands } = description;
   const { namespace, release: current, clients } = summary;
   const request = { namespace, before, limit: HISTORY_ROWS };
   const query = useQuery([request], () => config<{ releases: Release[]; more: boolean }>("history", request));
@@ -165,7 +166,8 @@ function History({ summary, before }: { summary: Description["summary"]; before?
                     )}
                     {state === "RELEASE_STATE_ROLLING_OUT" && <State tone="moving">rolling out</State>}
                     {state === "RELEASE_STATE_ABORTED" && <State tone="lost">aborted</State>}{" "}
-                    <ExemptionMark {...release} />
+                    <ExemptionMark {...release} />{" "}
+                    {rollout?.target === number && <a href={href("rollout", { namespace })}>Its rollout</a>}
                     <p>{comment}</p>
                     <small class="dim">
                       {[authorsText(release), time(timeMs), restored !== "0" && `restores release ${restored}`]
@@ -174,7 +176,13 @@ function History({ summary, before }: { summary: Description["summary"]; before?
                     </small>
                   </div>
                   {state === "RELEASE_STATE_PAST" && (
-                    <RollbackAction namespace={namespace} to={number} base={current} />
+                    <WayBack
+                      namespace={namespace}
+                      to={number}
+                      base={current}
+                      isProtected={Boolean(demands)}
+                      isPrevious={description.current?.base === number}
+                    />
                   )}
                 </li>
               );
@@ -266,7 +274,7 @@ export function ConfigPage({ params }: { params: Params }) {
         <SetItemAction label="Add an item" look="main" namespace={namespace} seen={seen} />
       </Head>
       <Loaded query={query}>
-        {({ drafts, summary }) => (
+        {({ drafts, summary, ...more }) => (
           <div class="split">
             <section class="sec">
               {Boolean(summary.clients?.needingRestart) && <RestartWarning namespace={namespace} />}
@@ -298,7 +306,7 @@ export function ConfigPage({ params }: { params: Params }) {
                 {summary.clients && <Clients namespace={namespace} clients={summary.clients} />}
                 <Drafts namespace={namespace} drafts={drafts} />
                 <h2>History</h2>
-                <History summary={summary} before={after} />
+                <History description={{ drafts, summary, ...more }} before={after} />
               </aside>
             )}
           </div>

@@ -3,7 +3,8 @@ import { config } from "../api/config";
 import { ApiError } from "../api/http";
 import { cairn } from "../command";
 import { plural, size } from "../format";
-import { Action, type Field } from "../ui/action";
+import { Action } from "../ui/action";
+import type { Field } from "../ui/fields";
 import { DRAFT, NAMESPACE, refuseOldCluster } from "./config_parts";
 import { editDraft } from "./draft_edits";
 

@@ -3,7 +3,8 @@ import { config, type Item, listConfigs, type Seen } from "../api/config";
 import { cairn } from "../command";
 import { lastWord, oneLine } from "../format";
 import { href } from "../route";
-import { Action, type Field } from "../ui/action";
+import { Action } from "../ui/action";
+import type { Field } from "../ui/fields";
 import { editItem } from "./draft_edits";
 
 export function configCrumbs(namespace: string): [string, string][] {

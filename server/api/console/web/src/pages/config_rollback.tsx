@@ -1,11 +1,14 @@
 // Goes back to an earlier release.
-import { AUTHOR, config, type Diff, diffOf, type Release } from "../api/config";
+import { AUTHOR, config, type Diff, diffOf, type Release, WITHHOLD } from "../api/config";
+import { ONCE, useQuery } from "../api/query";
+import { useMay } from "../api/rights";
 import { cairn } from "../command";
 import { Action, type ActionSpec } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
-import { Warning } from "../ui/parts";
+import { State, Warning } from "../ui/parts";
 import { COMMENT, endRollout } from "./config_parts";
 import { emergencyFields } from "./protection";
+import { OpenAsDraftAction } from "./release_as_draft";
 
 interface Rollback {
   namespace: string;
@@ -39,7 +42,7 @@ async function rollbackDialog({ namespace, to, base }: Rollback): Promise<Partia
           </Warning>
         )}
         <p>All clients get a new release with these changes.</p>
-        <ConfigDiff diff={diff} />
+        <ConfigDiff namespace={namespace} diff={diff} />
       </>
     ),
     fields: {
@@ -51,7 +54,7 @@ async function rollbackDialog({ namespace, to, base }: Rollback): Promise<Partia
   };
 }
 
-export function RollbackAction({ namespace, to, base }: Rollback) {
+function RollbackAction({ namespace, to, base }: Rollback) {
   return (
     <Action<string>
       label="Roll back"
@@ -81,5 +84,29 @@ export function RollbackAction({ namespace, to, base }: Rollback) {
         return { message: `Release ${release.number} has the content of release ${to}${kept}.`, warnings };
       }}
     />
+  );
+}
+
+/** A protection lets only the last change be undone at once. Any other way back needs a draft, or an emergency. */
+export function WayBack({
+  isProtected,
+  isPrevious,
+  ...rollback
+}: Rollback & { isProtected: boolean; isPrevious: boolean }) {
+  const { namespace, to } = rollback;
+  const may = useMay();
+  const mayBeUndo = isProtected && isPrevious && may({ config: "publish", namespace });
+  const trial = { ...rollback, ...WITHHOLD, dryRun: true, keepSecrets: true };
+  const isUndo = useQuery(
+    [trial, mayBeUndo],
+    async () => mayBeUndo && (await config<Published>("rollback", trial).catch(() => undefined))?.release.undo,
+    ONCE,
+  ).data;
+  return (
+    <span class="acts">
+      {isUndo && <State tone="passing">free undo</State>}
+      {isProtected && !isUndo && <OpenAsDraftAction namespace={namespace} number={to} look="line" />}
+      {(!isProtected || isUndo || may({ config: "approve", namespace })) && <RollbackAction {...rollback} />}
+    </span>
   );
 }

@@ -15,7 +15,7 @@ import { count, plural } from "../format";
 import { href, type Params } from "../route";
 import { Head, Loaded, MissingMembers, Search, Warning } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
-import { healthyShare, serviceLink } from "./services";
+import { healthyShare, namespaceFlag, serviceLink } from "./services";
 
 /** The client's name is taken for a service in the namespace of the service that it watches. */
 interface Use {
@@ -38,7 +38,7 @@ function toUse({ namespace, service, clientName, watches }: Subscriber): Use {
 /** Cuts out the middle, because long names often differ only at their ends. */
 const shortName = (name: string) => (name.length > 37 ? `${name.slice(0, 20)}…${name.slice(-16)}` : name);
 
-type Health = Pick<ServiceSummary, "instances" | "healthy" | "degraded">;
+type Health = Pick<ServiceSummary, "instances" | "healthy" | "held" | "degraded">;
 const NO_INSTANCES: Health = { instances: 0, healthy: 0, degraded: false };
 
 function Box(props: { name: ServiceName; summary?: Health; x: number; y: number; middle?: boolean }) {
@@ -168,7 +168,7 @@ export function DependenciesPage({ params }: { params: Params }) {
         title="Dependencies"
         crumbs={[["Services", href("services")]]}
         lead="A client uses a service while it watches the service under a name. DNS lookups do not count."
-        command={cairn("service subscribers")}
+        command={cairn("service subscribers", service ? [service] : [], service ? namespaceFlag(namespace) : {})}
       />
       <div class="filter">
         <Search param="service" label="Service in the middle" />

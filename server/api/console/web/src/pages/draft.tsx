@@ -1,258 +1,28 @@
-// One draft: its edits, their differences, and the ways to publish them.
-import {
-  AUTHOR,
-  config,
-  type Description,
-  type Diff,
-  type Draft,
-  type DraftDetails,
-  diffOf,
-  ifFound,
-  type Release,
-  type StoredGuard,
-  WITHHOLD,
-} from "../api/config";
-import { ApiError } from "../api/http";
-import { ONCE, useQuery } from "../api/query";
-import { useMay } from "../api/rights";
+// One draft: its edits and their differences.
+import { Fragment } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { config, type Description, type Diff, type DraftDetails, diffOf, ifFound, WITHHOLD } from "../api/config";
+import { changeDraft, type DraftName, fateOf, markAsRead, readRevisionOf, readRevisions } from "../api/drafts";
+import { useQuery } from "../api/query";
 import { cairn } from "../command";
 import { time } from "../format";
 import { go, href, type Params } from "../route";
+import { useStore } from "../store";
 import { Action } from "../ui/action";
-import { ConfigDiff, changeWord } from "../ui/diff";
+import { ConfigDiff, changeWord, ItemDiff } from "../ui/diff";
 import { Head, Loaded, Section, State, Warning } from "../ui/parts";
-import { type Column, Table } from "../ui/table";
-import { COMMENT, configCrumbs, endRollout, SetItemAction } from "./config_parts";
+import { type Column, PAGE_ROWS, Table } from "../ui/table";
+import { configCrumbs, SetItemAction } from "./config_parts";
+import { PublishForm } from "./draft_publish";
 import { Rebase } from "./draft_rebase";
 import { Review } from "./draft_review";
 import { guardText } from "./guard_text";
-import { demandsText, emergencyField } from "./protection";
-import { parseStep } from "./rollout_steps";
 
-interface Target {
-  namespace: string;
-  draft: string;
-}
-
-/** Refuses to publish edits that the user has not seen: those that were made after `revision`. */
-async function publish(target: Target, revision: string, request: object): Promise<string> {
-  const { draft } = await config<{ draft: Draft }>("draft", { ...target, ...WITHHOLD });
-  if (draft.revision !== revision)
-    throw new Error(`${draft.author} has changed the draft. Close this dialog and review it.`);
-  const answer = await config<{ release: Release; unchanged: boolean }>("publish", {
-    ...target,
-    ...request,
-    draftRevision: revision,
-    author: AUTHOR,
-  });
-  return answer.unchanged ? "The draft changes nothing." : `Release ${answer.release.number} is published.`;
-}
-
-/** The guard that the draft's release would follow, if any. */
-function guardOf({ edit, guard }: DraftDetails): StoredGuard | undefined {
-  const next = edit.guard ?? guard;
-  return next?.plan && next;
-}
-
-/** With `isEmergency`, the dialog asks for the reason that overrides a protection. */
-function PublishAction({
-  revision,
-  isEmergency,
-  hasGuard,
-  ...target
-}: Target & { revision: string; isEmergency: boolean; hasGuard: boolean }) {
+/** `revision` is the one that the person has read. The member refuses both actions for another one. */
+function DraftActions({ revision, ...target }: DraftName & { revision: string }) {
   const { namespace, draft } = target;
-  return (
-    <Action<string>
-      label={isEmergency ? "Publish in an emergency" : "Publish"}
-      needs={[{ config: "publish", namespace }, ...(isEmergency ? [{ config: "approve", namespace } as const] : [])]}
-      look={isEmergency || hasGuard ? undefined : "main"}
-      title={`Publish the draft “${draft}”`}
-      text={`All clients get the new release at once${hasGuard ? ", without the guard" : ""}.`}
-      fields={{
-        ...(isEmergency && { emergency: { ...emergencyField(namespace), required: true } }),
-        comment: COMMENT,
-        abort: endRollout(namespace),
-      }}
-      command={({ comment, abort, emergency }) =>
-        cairn("config publish", [namespace, draft], {
-          "draft-revision": revision,
-          comment,
-          "abort-rollout": Boolean(abort),
-          emergency,
-        })
-      }
-      run={async ({ comment, abort, emergency }) => {
-        const message = await publish(target, revision, { comment, abortRollout: Boolean(abort), emergency });
-        go(href("config", { namespace }));
-        return message;
-      }}
-    />
-  );
-}
-
-function RolloutAction({
-  revision,
-  minBakeS,
-  stored,
-  ...target
-}: Target & { revision: string; minBakeS: number; stored?: StoredGuard }) {
-  const { namespace, draft } = target;
-  const lines = (text: string) =>
-    text
-      .split("\n")
-      .map((line) => line.trim())
-      .filter(Boolean);
-  return (
-    <Action
-      label="Roll out in steps"
-      look={minBakeS || stored ? "main" : undefined}
-      needs={[
-        { config: "publish", namespace },
-        { config: "rollout", namespace },
-      ]}
-      title={`Roll out the draft “${draft}”`}
-      text={stored && `Leave the fields empty to follow the guard: ${guardText(stored)}`}
-      fields={{
-        steps: {
-          label: "Steps",
-          type: "lines",
-          initial: stored ? "" : "10%\n50%",
-          required: !stored,
-          hint: "One step a line: label:KEY=VALUE, zone:ZONE, cidr:NETWORK or 10%. A comma means “and”, and | means “or”. Of several zones, networks or values of one label, one is enough.",
-        },
-        rejected: {
-          label: "Rejections allowed",
-          type: "number",
-          initial: stored ? "" : "0",
-          hint: "One more aborts the rollout.",
-        },
-        minutes: {
-          label: "Minutes for each step",
-          type: "number",
-          initial: stored ? "" : String(Math.max(10, Math.ceil(minBakeS / 60))),
-          hint: "The rollout advances while its clients are healthy. If you give steps and no minutes, you promote each step.",
-        },
-        service: {
-          label: "Service",
-          hint: "Only if the guard does not find the clients' instances by itself. Their ids must be the clients' ids.",
-        },
-        comment: COMMENT,
-        abort: endRollout(namespace),
-      }}
-      command={({ steps, rejected, minutes, service, comment, abort }) =>
-        cairn("config rollout start", [namespace, draft], {
-          "draft-revision": revision,
-          step: lines(steps).map((step) => step.replace(/\s*([,|])\s*/g, "$1")),
-          "max-rejected": rejected,
-          bake: minutes && `${minutes}m`,
-          service,
-          comment,
-          "abort-rollout": Boolean(abort),
-        })
-      }
-      run={async ({ steps, rejected, minutes, service, comment, abort }) => {
-        const bakeS = minutes ? Math.round(60 * Number(minutes)) : undefined;
-        if (bakeS !== undefined && !(bakeS > 0)) throw new Error("A step needs more than 0 minutes.");
-        const guard = { maxRejected: rejected ? Number(rejected) : undefined, service: service || undefined };
-        const rollout = {
-          steps: lines(steps).map(parseStep),
-          guard: rejected || service ? guard : undefined,
-          bakeS,
-        };
-        const message = await publish(target, revision, { comment, rollout, abortRollout: Boolean(abort) });
-        go(href("rollout", { namespace }));
-        return message;
-      }}
-    />
-  );
-}
-
-/** Asks the member for a dry run whenever the draft or the current release changes. */
-function Validation({ version, details, ...target }: Target & { version: string; details: DraftDetails }) {
-  const abortRollout = useMay()({ config: "rollout", namespace: target.namespace });
-  const { demands, draft, reviewObstacle } = details;
-  const bake = demands?.minBakeS ? { bakeS: demands.minBakeS } : undefined;
-  const terms = demands && {
-    draftRevision: draft.revision,
-    rollout: abortRollout ? (guardOf(details) ? {} : bake) : undefined,
-  };
-  const request = { ...target, ...WITHHOLD, ...terms, dryRun: true, abortRollout };
-  const { data, error } = useQuery(
-    [request, version],
-    () =>
-      config<{ warnings: string[] }>("publish", request).catch((problem: Error) => {
-        if (problem instanceof ApiError && problem.status >= 400 && problem.status < 500) return problem;
-        throw problem;
-      }),
-    ONCE,
-  );
-  const problem = data instanceof Error ? data : error;
-  // A dry run names a protection only after the content has passed.
-  if (reviewObstacle && problem?.message.startsWith(`${target.namespace} is protected by `))
-    return <State tone="passing">The content passes its checks.</State>;
-  if (problem) {
-    return (
-      <p class="hint st critical" role="alert">
-        <span>{problem.message}</span>
-      </p>
-    );
-  }
-  if (!data || data instanceof Error) return <p class="hint">Checking…</p>;
-  return (
-    <>
-      <State tone="passing">The draft can be published.</State>
-      {data.warnings.map((warning) => (
-        <Warning key={warning}>{warning}</Warning>
-      ))}
-    </>
-  );
-}
-
-function PublishForm({ details, current, ...target }: Target & { details: DraftDetails; current: string }) {
-  const { demands, reviewObstacle, draft } = details;
-  const minBakeS = demands?.minBakeS ?? 0;
-  const stored = guardOf(details);
-  const needsRollout = minBakeS > 0 || Boolean(stored && demands?.review);
-  const mayPublish = useMay()({ config: "publish", namespace: target.namespace });
-  return (
-    <section class="form well">
-      <h2>Publish</h2>
-      {demands && <p class="hint">{demandsText(demands)}.</p>}
-      {mayPublish ? (
-        <Validation {...target} details={details} version={`${draft.revision} ${current}`} />
-      ) : (
-        <p class="hint">Somebody with the right “config publish” can publish this draft.</p>
-      )}
-      {mayPublish && reviewObstacle && <Warning>You cannot release it: {reviewObstacle}.</Warning>}
-      <div class="acts">
-        <PublishAction
-          {...target}
-          revision={draft.revision}
-          isEmergency={Boolean(reviewObstacle) || needsRollout}
-          hasGuard={Boolean(stored)}
-        />
-        {!reviewObstacle && <RolloutAction {...target} revision={draft.revision} minBakeS={minBakeS} stored={stored} />}
-      </div>
-    </section>
-  );
-}
-
-/** The differences only say that the parents or the schema change, and a reviewer must see how. */
-function NewParentsAndSchema({ diff, edit }: { diff: Diff; edit: DraftDetails["edit"] }) {
-  const parents = (edit.parents?.parents ?? []).map(({ namespace, release }) =>
-    release === "0" ? namespace : `${namespace}@${release}`,
-  );
-  return (
-    <>
-      {diff.parentsChanged && <p>New parents: {parents.join(", ") || "none"}</p>}
-      {diff.schemaChanged && <pre class="value">{edit.schema || "The schema is removed."}</pre>}
-    </>
-  );
-}
-
-function DraftActions(target: Target) {
-  const { namespace, draft } = target;
+  const request = { ...target, draftRevision: revision };
+  const command = (verb: string) => cairn(`config draft ${verb}`, [namespace, draft], { "draft-revision": revision });
   return (
     <>
       <Action
@@ -261,9 +31,9 @@ function DraftActions(target: Target) {
         title={`Start the draft “${draft}” over?`}
         text="The draft loses its edits and builds on the current release."
         confirm={draft}
-        command={() => cairn("config draft restart", [namespace, draft])}
+        command={() => command("restart")}
         run={async () => {
-          await config("edit-draft", { ...target, restart: true, edit: {}, author: AUTHOR });
+          await changeDraft("edit-draft", { ...request, restart: true, edit: {} });
           return "The draft is empty.";
         }}
       />
@@ -273,9 +43,9 @@ function DraftActions(target: Target) {
         title={`Discard the draft “${draft}”?`}
         text="The draft and its edits are deleted."
         confirm={draft}
-        command={() => cairn("config draft discard", [namespace, draft])}
+        command={() => command("discard")}
         run={async () => {
-          await config("discard-draft", target);
+          await config("discard-draft", request);
           go(href("configs"));
           return "The draft is discarded.";
         }}
@@ -284,20 +54,111 @@ function DraftActions(target: Target) {
   );
 }
 
-export function DraftPage({ params: { namespace = "", draft = "draft" } }: { params: Params }) {
-  const target = { namespace, draft };
-  const query = useQuery([target], async () => {
-    // The draft's revision is read first, so the differences are at least as new.
-    const details = await config<DraftDetails>("draft", { ...target, ...WITHHOLD });
-    // The draft's base can leave the history, and the draft can still be rebased.
-    const [diff, { summary }] = await Promise.all([
-      ifFound(diffOf(target)),
-      config<Description>("describe", { namespace }),
-    ]);
-    return { info: details.draft, details, diff, current: summary.release };
+function DropAction({ itemKey, seen, ...target }: DraftName & { itemKey: string; seen: object }) {
+  const { namespace, draft } = target;
+  return (
+    <Action
+      label="Drop"
+      look="line"
+      needs={[{ config: "draft", namespace }]}
+      title={`Drop the edit of ${itemKey}?`}
+      text="The item stays as the current release has it. The draft keeps its other edits."
+      command={() => cairn("config draft rebase", [namespace, draft], { drop: itemKey })}
+      run={async () => ({
+        warnings: await changeDraft("rebase-draft", { ...target, drop: [itemKey], seen }),
+        message: `The draft no longer changes ${itemKey}.`,
+      })}
+    />
+  );
+}
+
+async function loadDraft(target: DraftName) {
+  // The draft's revision is read first, so the differences are at least as new.
+  const details = await ifFound(config<DraftDetails>("draft", { ...target, ...WITHHOLD }));
+  if (!details) return { fate: (await fateOf(target)) ?? "There is no such draft." };
+  // The draft's base can leave the history, and the draft can still be rebased.
+  const [diff, { summary, rollout }] = await Promise.all([
+    ifFound(diffOf(target)),
+    config<Description>("describe", { namespace: target.namespace }),
+  ]);
+  return {
+    found: { details, diff, current: summary.release, rollingOut: summary.rollingOut ? rollout?.target : undefined },
+  };
+}
+
+type Found = NonNullable<Awaited<ReturnType<typeof loadDraft>>["found"]>;
+
+/** Returns the draft as the person has read it: as it was first shown, or after their own or a confirmed change. */
+function useReadDraft(target: DraftName, found?: Found): Found | undefined {
+  const read = useRef<Found | undefined>(undefined);
+  useStore(readRevisions);
+  const revision = found?.details.draft.revision;
+  const isFirst = read.current === undefined;
+  if (found && (isFirst || revision === readRevisionOf(target))) read.current = found;
+  useLayoutEffect(() => void (isFirst && revision && markAsRead(target, revision)));
+  return read.current;
+}
+
+function UnreadChange({ read, found }: { read: Found; found: Found }) {
+  const { draft } = found.details;
+  const itemsOf = ({ diff }: Found) => new Map(diff?.items.map((change) => [change.key, change]));
+  const [earlier, now] = [itemsOf(read), itemsOf(found)];
+  const changes = [...new Set([...now.keys(), ...earlier.keys()])].flatMap((key) => {
+    const [a, b] = [earlier.get(key), now.get(key)];
+    const [before, after] = [a ? a.after : b?.before, b ? b.after : a?.before];
+    return JSON.stringify(before) === JSON.stringify(after) ? [] : { key, before, after };
   });
-  const { info, current } = query.data ?? {};
-  const seen = { release: current ?? "0", draftRevision: info?.revision };
+  return (
+    <section class="form well unread">
+      <Warning>
+        {draft.author || "Somebody"} has changed the draft at {time(draft.timeMs)}, after you opened it. Read it again.
+      </Warning>
+      {changes.length > 0 && (
+        <div class="diff">
+          {changes.slice(0, PAGE_ROWS).map(({ key, ...change }) => (
+            <Fragment key={key}>
+              <header>
+                <b class="m cut">{key}</b>
+                <span class="two">since you read it</span>
+              </header>
+              <ItemDiff {...change} />
+            </Fragment>
+          ))}
+        </div>
+      )}
+      <div class="acts">
+        <button type="button" class="btn main" onClick={() => markAsRead(draft, draft.revision)}>
+          I have read the change
+        </button>
+      </div>
+    </section>
+  );
+}
+
+function Changes({ details: { draft, edit, guard }, diff }: Found) {
+  return (
+    <Section title="What changes">
+      {diff ? (
+        <ConfigDiff namespace={draft.namespace} diff={diff} newParents={edit.parents?.parents} />
+      ) : (
+        <Warning>Release {draft.base} has left the history.</Warning>
+      )}
+      {diff?.schemaChanged && <pre class="value">{edit.schema || "The schema is removed."}</pre>}
+      {diff?.guardChanged && (
+        <>
+          <p>Guard: {guardText(guard)}</p>
+          <p>New guard: {guardText(edit.guard)}</p>
+        </>
+      )}
+    </Section>
+  );
+}
+
+function DraftBody({ found, read, ...target }: DraftName & { found: Found; read: Found }) {
+  const { details, diff, current, rollingOut } = found;
+  const info = details.draft;
+  const isRead = read.details.draft.revision === info.revision;
+  const seen = { release: current, draftRevision: info.revision };
   const columns: Column<Diff["items"][number]>[] = [
     { head: "Key", class: "m", cell: (change) => change.key },
     { head: "Change", class: "two", width: 90, cell: changeWord },
@@ -305,18 +166,57 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
       head: "Action",
       class: "n tight",
       width: 70,
-      cell: ({ before, after }) => (
-        <SetItemAction label="Edit" look="line" {...target} item={after ?? before} seen={seen} />
+      cell: ({ key, before, after }) => (
+        <>
+          <SetItemAction label="Edit" look="line" {...target} item={after ?? before} seen={seen} />{" "}
+          {info.base === current && <DropAction {...target} itemKey={key} seen={seen} />}
+        </>
       ),
     },
   ];
+  return (
+    <div class="split half">
+      <div class="sections">
+        <Section title="Edited items" aside={<SetItemAction label="Add an item" look="line" {...target} seen={seen} />}>
+          <Table
+            rows={diff?.items ?? []}
+            columns={columns}
+            id={(change) => change.key}
+            empty={diff ? "The draft changes no item." : "Rebase the draft to see its edits."}
+          />
+        </Section>
+        <Review info={info} revision={read.details.draft.revision} />
+      </div>
+      <div class="sections">
+        <Changes {...found} />
+        {!isRead ? (
+          <UnreadChange read={read} found={found} />
+        ) : info.base === current ? (
+          !info.rejection && <PublishForm {...target} details={details} current={current} rollingOut={rollingOut} />
+        ) : (
+          <Rebase key={`${info.revision} ${current}`} {...target} seen={seen} />
+        )}
+      </div>
+    </div>
+  );
+}
+
+function OneDraft(target: DraftName) {
+  const { namespace, draft } = target;
+  const query = useQuery([target], () => loadDraft(target));
+  const found = query.data?.found;
+  const read = useReadDraft(target, found);
+  const info = found?.details.draft;
   const lead = info && (
     <>
       <span>{info.base === "0" ? "The first release" : `Builds on release ${info.base}`}</span>
-      {info.base !== current && <State tone="warning">Release {current} was published in the meantime</State>}
+      {info.base !== found.current && (
+        <State tone="warning">Release {found.current} was published in the meantime</State>
+      )}
       <span>
         Edited by {info.editors?.join(", ") || info.author || "an unnamed author"} at {time(info.timeMs)}
       </span>
+      {info.revision !== read?.details.draft.revision && <State tone="warning">Changed since you opened it</State>}
     </>
   );
   return (
@@ -327,43 +227,26 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
         lead={lead}
         command={cairn("config diff", [namespace], { draft })}
       >
-        {info && <DraftActions {...target} />}
+        {found && read && <DraftActions {...target} revision={read.details.draft.revision} />}
       </Head>
       <Loaded query={query}>
-        {({ info, details, diff, current }) => (
-          <div class="split half">
-            <div class="sections">
-              <Section
-                title="Edited items"
-                aside={<SetItemAction label="Add an item" look="line" {...target} seen={seen} />}
-              >
-                <Table
-                  rows={diff?.items ?? []}
-                  columns={columns}
-                  id={(change) => change.key}
-                  empty={diff ? "The draft changes no item." : "Rebase the draft to see its edits."}
-                />
-              </Section>
-              <Review info={info} />
-              {info.base === current ? (
-                !info.rejection && <PublishForm {...target} details={details} current={current} />
-              ) : (
-                <Rebase key={`${info.revision} ${current}`} {...target} seen={seen} />
-              )}
+        {({ fate }) =>
+          found && read ? (
+            <DraftBody {...target} found={found} read={read} />
+          ) : (
+            <div class="empty" role="status">
+              <p>{fate}</p>
+              <a class="btn" href={href("config", { namespace })}>
+                Open the configuration
+              </a>
             </div>
-            <Section title="What changes">
-              {diff ? <ConfigDiff diff={diff} /> : <Warning>Release {info.base} has left the history.</Warning>}
-              {diff && details.demands && <NewParentsAndSchema diff={diff} edit={details.edit} />}
-              {diff?.guardChanged && (
-                <>
-                  <p>Guard: {guardText(details.guard)}</p>
-                  <p>New guard: {guardText(details.edit.guard)}</p>
-                </>
-              )}
-            </Section>
-          </div>
-        )}
+          )
+        }
       </Loaded>
     </>
   );
+}
+
+export function DraftPage({ params: { namespace = "", draft = "draft" } }: { params: Params }) {
+  return <OneDraft key={`${namespace} ${draft}`} namespace={namespace} draft={draft} />;
 }

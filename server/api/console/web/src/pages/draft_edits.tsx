@@ -1,17 +1,20 @@
 // Saves edits into a draft, and asks before they replace somebody else's change.
 import { Fragment } from "preact";
 import {
-  AUTHOR,
   config,
   type Draft,
   findItems,
   type Item,
   ifFound,
   ownItems,
+  releaseOf,
   type Seen,
   WITHHOLD,
 } from "../api/config";
+import { changeDraft, findDraft, readRevisionOf } from "../api/drafts";
 import { ApiError } from "../api/http";
+import { identity } from "../api/rights";
+import { plural, time } from "../format";
 import { go, href } from "../route";
 import { Conflict, type Outcome } from "../ui/action";
 import { ItemDiff } from "../ui/diff";
@@ -27,9 +30,24 @@ interface DraftEdit {
 
 const isConflict = (error: unknown): error is ApiError => error instanceof ApiError && error.status === 409;
 
+/** Two people easily choose one name. Their edits would merge, and a review would then need a third person. */
+async function askBeforeJoining(request: DraftEdit): Promise<void> {
+  const found = request.seen.draftRevision ? undefined : await findDraft(request);
+  if (!found?.edits || found.revision === readRevisionOf(request)) return;
+  if (found.editors?.length && found.editors.every((editor) => editor === identity.value?.user)) return;
+  const editors = found.editors?.join(", ") || found.author || "somebody";
+  throw new Conflict(
+    `The draft “${found.draft}” already has ${plural(found.edits, "edit")} by ${editors}, which would be released with yours. Choose another name for a draft of your own.`,
+    { ...request.seen, draftRevision: "0" },
+    undefined,
+    "Add to that draft",
+  );
+}
+
 async function save({ note = "", ...request }: DraftEdit): Promise<Outcome> {
   const { namespace, draft } = request;
-  const { warnings } = await config<{ warnings: string[] }>("edit-draft", { ...request, author: AUTHOR });
+  await askBeforeJoining(request);
+  const warnings = await changeDraft("edit-draft", { ...request });
   go(href("draft", { namespace, draft }));
   return { message: `The change is in the draft “${draft}”.${note}`, warnings };
 }
@@ -57,11 +75,11 @@ const lookAlike = (a?: Item, b?: Item) =>
 
 /** Changes one item, which the page has shown as `opened`. A conflict shows what has become of the item. */
 export async function editItem(request: DraftEdit, key: string, opened: Item | undefined, accepted?: Seen) {
-  const change = (place: string, item?: Item) => (
+  const change = (place: string, item?: Item, origin?: { author: string; timeMs: string }) => (
     <Fragment key={place}>
       <header>
         <b>{place}</b>
-        <span />
+        <span class="two">{origin && `${origin.author || "An unnamed author"} at ${time(origin.timeMs)}`}</span>
       </header>
       <ItemDiff before={opened} after={item} />
     </Fragment>
@@ -80,12 +98,14 @@ export async function editItem(request: DraftEdit, key: string, opened: Item | u
     const [inRelease, inDraft] = [released.items.get(key), drafted?.edit.set.find((item) => item.key === key)];
     const was = before.release === "0" ? undefined : (await ownItems(request.namespace, before.release)).items.get(key);
     const isDrafted = inDraft || drafted?.edit.remove.includes(key);
+    const release = inRelease?.release ?? seen.release;
     const changes = [
-      was?.release !== inRelease?.release && change(`Release ${seen.release}`, inRelease),
+      was?.release !== inRelease?.release &&
+        change(`Release ${release}`, inRelease, await releaseOf(request.namespace, release)),
       isDrafted &&
         seen.draftRevision !== before.draftRevision &&
         !lookAlike(opened, inDraft) &&
-        change(`The draft “${request.draft}”`, inDraft),
+        change(`The draft “${request.draft}”`, inDraft, drafted?.draft),
     ].filter(Boolean);
     // A rebase writes all edits again without changing them.
     if (!changes.length) return editDraft(request, seen);

@@ -1,7 +1,8 @@
 // Moves an outdated draft onto the current release, with a choice for each conflict.
 import { Fragment } from "preact";
 import { useState } from "preact/hooks";
-import { AUTHOR, config, type Diff, type Seen } from "../api/config";
+import { config, type Diff, type Seen } from "../api/config";
+import { changeDraft } from "../api/drafts";
 import { ONCE, useQuery } from "../api/query";
 import { cairn } from "../command";
 import { Action } from "../ui/action";
@@ -78,8 +79,7 @@ function Conflicts({ conflicts, ...target }: Target & { conflicts: Diff }) {
           }
           run={async () => {
             const choice = `REBASE_CHOICE_${(others ?? "unspecified").toUpperCase()}`;
-            const request = { ...target, keep, drop, others: choice, author: AUTHOR };
-            const { warnings } = await config<{ warnings: string[] }>("rebase-draft", request);
+            const warnings = await changeDraft("rebase-draft", { ...target, keep, drop, others: choice });
             return { message: `The draft builds on release ${seen.release}.`, warnings };
           }}
         />

@@ -1,11 +1,14 @@
 // The words of a review: why the editors want a draft, and why a reviewer has turned it down.
-import { AUTHOR, config, type Draft } from "../api/config";
+import type { Draft } from "../api/config";
+import { changeDraft } from "../api/drafts";
 import { cairn } from "../command";
 import { time } from "../format";
 import { Action } from "../ui/action";
 import { Section, Warning } from "../ui/parts";
 
-export function Review({ info: { namespace, draft, comment, rejection, revision } }: { info: Draft }) {
+/** `revision` is the one that the person has read. */
+export function Review({ info, revision }: { info: Draft; revision: string }) {
+  const { namespace, draft, comment, rejection } = info;
   const actions = (
     <div class="acts">
       <Action
@@ -16,7 +19,7 @@ export function Review({ info: { namespace, draft, comment, rejection, revision 
         fields={{ comment: { label: "Reason", type: "lines", initial: comment, required: true } }}
         command={(values) => cairn("config draft comment", [namespace, draft], values)}
         run={async (values) => {
-          await config("edit-draft", { namespace, draft, edit: {}, comment: values.comment, author: AUTHOR });
+          await changeDraft("edit-draft", { namespace, draft, edit: {}, comment: values.comment });
           return "The draft has its reason.";
         }}
       />
@@ -35,7 +38,7 @@ export function Review({ info: { namespace, draft, comment, rejection, revision 
             cairn("config draft reject", [namespace, draft], { "draft-revision": revision, comment: reason })
           }
           run={async ({ reason }) => {
-            await config("reject-draft", { namespace, draft, reason, draftRevision: revision, author: AUTHOR });
+            await changeDraft("reject-draft", { namespace, draft, reason, draftRevision: revision });
             return "The draft is turned down.";
           }}
         />

@@ -2,7 +2,7 @@
 import { type JournalEvent, listEvents, type Trouble, useTroubles } from "../api/events";
 import { useQuery } from "../api/query";
 import { cairn } from "../command";
-import { time } from "../format";
+import { time, ZONE } from "../format";
 import { href, type Params } from "../route";
 import { Choice, Head, Loaded, Search, Section, State, type Tone } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
@@ -33,7 +33,7 @@ function TimeOfEvent(event: JournalEvent) {
 }
 
 const COLUMNS: Column<JournalEvent>[] = [
-  { head: "Time", cell: (row) => <TimeOfEvent {...row} /> },
+  { head: `Time (${ZONE})`, class: "when", cell: (row) => <TimeOfEvent {...row} /> },
   { head: "Type", class: "s", width: 170, cell: (row) => <State tone={toneOfEvent(row)}>{row.type}</State> },
   { head: "Event", class: "prose", cell: (row) => row.text },
 ];

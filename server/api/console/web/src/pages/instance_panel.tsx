@@ -7,7 +7,7 @@ import { go, href, hrefWith } from "../route";
 import { Action } from "../ui/action";
 import { Facts, State } from "../ui/parts";
 import { EditInstanceAction } from "./instance_edit";
-import { reasons, toneOf } from "./instance_state";
+import { outcomeOf, reasons, shownState, toneOf } from "./instance_state";
 import { namespaceFlag } from "./services";
 
 function describeCheck({ http, grpc, ttl, port, intervalMs }: Check, instance: Instance): string {
@@ -21,16 +21,20 @@ function InstanceActions({ instance }: { instance: Instance }) {
   const target = { namespace, service, id };
   const command = (verb: string, flags = {}, ...more: string[]) =>
     cairn(`service ${verb}`, [service, id, ...more], { ...flags, ...namespaceFlag(namespace) });
+  async function change(method: string, request: object) {
+    const answer = await registry<{ instance?: Instance }>(method, { instance: target, ...request });
+    return answer.instance ? outcomeOf(answer.instance) : `${id} is not registered any more.`;
+  }
   return (
     <div class="acts">
-      <Action
+      <Action<string>
         label={draining ? "End the drain" : "Drain"}
         needs={[{ service: "write", namespace, name: service }]}
-        command={() => command("drain", { cancel: draining })}
-        run={async () => {
-          await registry("drain", { instance: target, cancel: draining });
-          return draining ? `${id} is in use again.` : `${id} gets no new work.`;
-        }}
+        title={draining ? undefined : `Drain ${id}`}
+        text="It gets no new calls until somebody ends the drain."
+        fields={draining ? {} : { note: { label: "Reason" } }}
+        command={({ note }) => command("drain", { cancel: draining, note })}
+        run={({ note }) => change("drain", { cancel: draining, note })}
       />
       <Action
         label="Set state"
@@ -44,10 +48,9 @@ function InstanceActions({ instance }: { instance: Instance }) {
         command={({ state, note }) =>
           state === "automatic" ? command("status", { clear: true, note }) : command("status", { note }, state)
         }
-        run={async ({ state, note }) => {
+        run={({ state, note }) => {
           const name = state === "automatic" ? "UNSPECIFIED" : state.toUpperCase();
-          await registry("set-status", { instance: target, state: `INSTANCE_STATE_${name}`, note });
-          return `The state of ${id} is ${state}.`;
+          return change("set-status", { state: `INSTANCE_STATE_${name}`, note });
         }}
       />
       <EditInstanceAction instance={instance} />
@@ -105,8 +108,8 @@ export function InstanceDetails({ instance }: { instance: Instance }) {
   return (
     <>
       <p>
-        <State tone={toneOf(instance.state)} tag>
-          {lastWord(instance.state)}
+        <State tone={shownState(instance)[0]} tag>
+          {shownState(instance)[1]}
         </State>
       </p>
       {reasons(instance).map((reason) => (

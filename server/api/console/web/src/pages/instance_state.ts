@@ -7,6 +7,16 @@ const TONES: Tone[] = ["critical", "starting", "draining", "warning", "passing"]
 
 export const toneOf = (state: string): Tone => TONES.find((tone) => tone === lastWord(state)) ?? "lost";
 
+/** A held instance has failed, although callers still get it as passing. */
+export const shownState = ({ held, state }: Instance): [Tone, string] =>
+  held ? ["critical", "held"] : [toneOf(state), lastWord(state)];
+
+/** Says how an instance fares after an action. */
+export function outcomeOf(instance: Instance): string {
+  const isOffered = ["passing", "warning"].includes(toneOf(instance.state));
+  return `${instance.id} is ${shownState(instance)[1]}, and ${isOffered ? "is offered to callers" : "gets no calls"}.`;
+}
+
 export function addressOf({ address, ports: [port] }: Instance): string {
   return port ? `${address.includes(":") ? `[${address}]` : address}:${port.number}` : address;
 }

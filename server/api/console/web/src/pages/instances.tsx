@@ -2,11 +2,11 @@
 import { type Query, useQuery } from "../api/query";
 import { findInstances, type Instance, type InstanceSearch } from "../api/registry";
 import { cairn } from "../command";
-import { count, lastWord, plural } from "../format";
+import { count, plural } from "../format";
 import { href, hrefWith, offsetOf, type Params, route } from "../route";
 import { Choice, Head, Loaded, Search, State } from "../ui/parts";
 import { type Column, OffsetPager, PAGE_ROWS, Table } from "../ui/table";
-import { addressOf, reasons, toneOf } from "./instance_state";
+import { addressOf, reasons, shownState } from "./instance_state";
 import { namespaceFlag, serviceLink, splitAddress } from "./services";
 
 type Found = Awaited<ReturnType<typeof findInstances>>;
@@ -57,8 +57,9 @@ function InstanceName({ instance }: { instance: Instance }) {
   );
 }
 
-function InstanceState({ held, state }: Instance) {
-  return held ? <State tone="critical">held</State> : <State tone={toneOf(state)}>{lastWord(state)}</State>;
+function InstanceState(instance: Instance) {
+  const [tone, word] = shownState(instance);
+  return <State tone={tone}>{word}</State>;
 }
 
 const NAME: Column<Instance> = { head: "Instance", width: 140, cell: (row) => <InstanceName instance={row} /> };
@@ -98,7 +99,7 @@ export function InstanceChoice({ found }: { found?: Found }) {
 }
 
 export function InstanceTable({ query, columns }: { query: Query<Found>; columns: Column<Instance>[] }) {
-  const { namespace = "default", service, instance, show } = route.value.params;
+  const { namespace = "default", service, instance, show, address, filter } = route.value.params;
   return (
     <Loaded query={query}>
       {({ instances, total, healthy }) => (
@@ -110,6 +111,14 @@ export function InstanceTable({ query, columns }: { query: Query<Found>; columns
             selected={JSON.stringify([namespace, service, instance])}
             empty="No instance matches. A host, zone, version or tag must match in full."
           />
+          {total === 0 && (address || filter) && (
+            <a
+              class="btn"
+              href={href("history", { ...(service && { namespace, service }), address, id: address ? "" : filter })}
+            >
+              Search the history
+            </a>
+          )}
           <OffsetPager shown={instances.length} total={show ? total - healthy : total} />
         </>
       )}
@@ -118,8 +127,9 @@ export function InstanceTable({ query, columns }: { query: Query<Found>; columns
 }
 
 export function InstancesPage({ params }: { params: Params }) {
-  const address = splitAddress(params.address?.trim() ?? "").host;
-  const query = useInstances({ address }, params);
+  const address = params.address?.trim() ?? "";
+  const { host, port } = splitAddress(address);
+  const query = useInstances({ address: host, port: Number(port ?? 0) }, params);
   return (
     <>
       <Head
@@ -128,7 +138,7 @@ export function InstancesPage({ params }: { params: Params }) {
         lead={
           address ? `What runs on ${address}, in all services that you may read.` : "Of all services that you may read."
         }
-        command={cairn("service find", [address || "HOST"])}
+        command={address ? cairn("service find", [address]) : `# ${cairn("service find", ["HOST"])}`}
       />
       <section class="sec">
         <div class="filter">

@@ -1,17 +1,19 @@
 // One key: its value, which is saved by compare-and-swap, and its history.
 import { Fragment } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { deleteKey, getKey, type KeyValue, keyHistory, putKey } from "../api/keys";
+import { deleteKey, type KeyValue, keyHistory, putKey, readKey } from "../api/keys";
 import { ONCE, useQuery } from "../api/query";
 import { useMay } from "../api/rights";
 import { type Bytes, escaped, fromText, shown, toText, unescaped } from "../bytes";
 import { cairn, txnWord } from "../command";
 import { hexId, size } from "../format";
-import { href, route, setFilter } from "../route";
-import { Action, Input } from "../ui/action";
+import { href, type Route, route, setFilter } from "../route";
+import { Action } from "../ui/action";
 import { TextDiff } from "../ui/diff";
+import { Input } from "../ui/fields";
 import { useKeepInput, useKeptInput } from "../ui/kept_input";
 import { Facts, Loaded, Panel, Warning } from "../ui/parts";
+import { useUnsavedText } from "../ui/unsaved";
 
 const HISTORY_STEP = 10;
 
@@ -59,17 +61,68 @@ function History({ kv }: { kv: KeyValue }) {
   );
 }
 
-function Editor({ kv, edit, setEdit }: { kv: KeyValue; edit?: Edit; setEdit: (edit?: Edit) => void }) {
-  const base = edit?.base ?? kv;
-  const { key, revision } = base;
+/** Returns the command of a write that demands a revision, of which 0 means a missing key. */
+export function guardedCommand(key: Bytes, revision: string, operation: string): string {
+  const condition = revision === "0" ? `missing(${txnWord(key)})` : `mod(${txnWord(key)}) = ${revision}`;
+  return cairn("txn", [`if ${condition}`, `then ${operation}`]);
+}
+
+function DeleteAction({ kv: { key, revision }, onDeleted }: { kv: KeyValue; onDeleted: () => void }) {
+  return (
+    <Action
+      label="Delete"
+      needs={[{ keys: "write", key }]}
+      title={`Delete ${escaped(key)}?`}
+      fields={{ always: { label: `Also if it has changed since revision ${revision}`, type: "checkbox" } }}
+      confirm={escaped(key)}
+      command={({ always }) =>
+        always ? cairn("txn", [`then del ${txnWord(key)}`]) : guardedCommand(key, revision, `del ${txnWord(key)}`)
+      }
+      run={async ({ always }) => {
+        await deleteKey(key, always ? undefined : revision);
+        onDeleted();
+        return `${escaped(key)} is deleted.`;
+      }}
+    />
+  );
+}
+
+interface EditorProps {
+  /** It is undefined if the key is gone. */
+  kv?: KeyValue;
+  /** The version that the text is based on. */
+  base: KeyValue;
+  edit?: Edit;
+  setEdit: (edit?: Edit) => void;
+  onSaved: (saved: KeyValue, text: string) => void;
+}
+
+function Editor({ kv, base, edit, setEdit, onSaved }: EditorProps) {
+  const { key } = base;
   const stored = useMemo(() => toText(base.value), [base.value]);
   const isText = stored !== undefined;
   const text = useMemo(() => edit?.text ?? stored ?? escaped(base.value), [edit, stored, base.value]);
   const value = useMemo(() => (isText ? fromText(text) : unescaped(text)), [isText, text]);
   const valueWord = useMemo(() => txnWord(value), [value]);
-  const txn = (operation: string) => cairn("txn", [`if mod(${txnWord(key)}) = ${revision}`, `then ${operation}`]);
   const mayWrite = useMay()({ keys: "write", key });
   const binaryHint = isText ? "" : " The value is not text, so bytes appear as \\xHH and a backslash as \\\\.";
+  const save = (label: string, revision: string, look?: string) => (
+    <Action
+      label={label}
+      needs={[{ keys: "write", key }]}
+      look={look}
+      disabled={!edit}
+      command={() =>
+        guardedCommand(key, revision, `put ${txnWord(key)} ${valueWord}${revision === "0" ? "" : " ignore-lease"}`)
+      }
+      run={async () => {
+        const saved = await putKey(key, value, revision);
+        onSaved({ key, value, revision: saved, version: (kv?.version ?? 0) + 1, lease: kv?.lease }, text);
+        return `The key is saved at revision ${saved}.`;
+      }}
+    />
+  );
+  const hasChanged = kv && kv.revision !== base.revision;
   return (
     <>
       {mayWrite || edit ? (
@@ -77,7 +130,7 @@ function Editor({ kv, edit, setEdit }: { kv: KeyValue; edit?: Edit; setEdit: (ed
           field={{
             label: "Value",
             type: "lines",
-            hint: `The value is saved only if the key is still at revision ${revision}.${binaryHint}`,
+            hint: `The value is saved only if the key is still at revision ${base.revision}.${binaryHint}`,
           }}
           value={text}
           set={(text) => setEdit({ base, text })}
@@ -85,48 +138,38 @@ function Editor({ kv, edit, setEdit }: { kv: KeyValue; edit?: Edit; setEdit: (ed
       ) : (
         <pre class="value">{text}</pre>
       )}
-      {revision !== kv.revision && (
-        <Warning>The key has changed while you were editing. The history shows the change.</Warning>
-      )}
+      {hasChanged && <Warning>The key has changed while you were editing. The history shows the change.</Warning>}
+      {!kv && <Warning>The key was deleted while you were editing, or its lease has ended.</Warning>}
       <div class="acts">
-        <Action
-          label="Save"
-          needs={[{ keys: "write", key }]}
-          look="main"
-          disabled={!edit}
-          command={() => txn(`put ${txnWord(key)} ${valueWord} ignore-lease`)}
-          run={async () => {
-            const saved = await putKey(key, value, revision);
-            setEdit();
-            return `The key is saved at revision ${saved}.`;
-          }}
-        />
+        {kv ? save("Save", base.revision, "main") : save("Create it again", "0", "main")}
+        {hasChanged && save("Replace that change", kv.revision, "end")}
         {edit && (
           <button type="button" class="btn" onClick={() => setEdit()}>
             Discard my edit
           </button>
         )}
-        <Action
-          label="Delete"
-          needs={[{ keys: "write", key }]}
-          title={`Delete ${escaped(key)}?`}
-          confirm={escaped(key)}
-          command={() => txn(`del ${txnWord(key)}`)}
-          run={async () => {
-            await deleteKey(key, revision);
-            setFilter({ key: undefined, after: route.value.params.after });
-            return `${escaped(key)} is deleted.`;
-          }}
-        />
+        {kv && (
+          <DeleteAction
+            kv={kv}
+            onDeleted={() => {
+              setEdit();
+              setFilter({ key: undefined, after: route.value.params.after });
+            }}
+          />
+        )}
       </div>
-      <Facts
-        facts={[
-          ["Size", size(kv.value.length)],
-          ["Lease", kv.lease && <a href={href("leases", { lease: kv.lease })}>{hexId(kv.lease)}</a>],
-        ]}
-      />
-      <h2>History</h2>
-      <History kv={kv} />
+      {kv && (
+        <>
+          <Facts
+            facts={[
+              ["Size", size(kv.value.length)],
+              ["Lease", kv.lease && <a href={href("leases", { lease: kv.lease })}>{hexId(kv.lease)}</a>],
+            ]}
+          />
+          <h2>History</h2>
+          <History kv={kv} />
+        </>
+      )}
     </>
   );
 }
@@ -135,12 +178,26 @@ export function KeyPanel({ name }: { name: Bytes }) {
   // The edit is kept here, so it survives a read that fails.
   const [edit, setEdit] = useState(useKeptInput<Edit>("Value"));
   useKeepInput("Value", edit, edit?.text ?? "");
-  const query = useQuery([name], async () => ({ kv: await getKey(name) }));
+  const isThisKey = ({ page, params }: Route) => page === "keys" && unescaped(params.key ?? "") === name;
+  useUnsavedText(Boolean(edit), escaped(name), isThisKey);
+  // The answer to a save stands for the key until a later read has arrived.
+  const [saved, setSaved] = useState<KeyValue>();
+  const query = useQuery([name], () => readKey(name));
+  function onSaved(kv: KeyValue, text: string) {
+    setSaved(kv);
+    setEdit((typed) => (typed && typed.text !== text ? { base: kv, text: typed.text } : undefined));
+  }
   return (
     <Panel title={escaped(name)} param="key">
       <Loaded query={query}>
-        {({ kv }) => (kv ? <Editor kv={kv} edit={edit} setEdit={setEdit} /> : <p>The key does not exist.</p>)}
+        {(read) => {
+          const kv = saved && BigInt(saved.revision) > BigInt(read.revision) ? saved : read.kv;
+          const base = edit?.base ?? kv;
+          if (!base) return <p>The key does not exist.</p>;
+          return <Editor kv={kv} base={base} edit={edit} setEdit={setEdit} onSaved={onSaved} />;
+        }}
       </Loaded>
+      {query.error && edit && <Warning>Your edit is kept, and comes back with the key.</Warning>}
     </Panel>
   );
 }

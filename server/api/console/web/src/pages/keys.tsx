@@ -3,18 +3,21 @@ import { useEffect, useState } from "preact/hooks";
 import { ApiError } from "../api/http";
 import { type Change, type Entry, listKeys, putKey, watchPrefix } from "../api/keys";
 import { useQuery } from "../api/query";
+import { useMay } from "../api/rights";
 import { type Bytes, escaped, fromText, shown, unescaped } from "../bytes";
 import { cairn, txnWord } from "../command";
-import { hexId, oneLine, plural, size } from "../format";
+import { count, hexId, oneLine, plural, size } from "../format";
 import { go, href, hrefWith, type Params, setFilter } from "../route";
 import { Action } from "../ui/action";
-import { Head, Loaded, Search, Section, State } from "../ui/parts";
+import { Head, Loaded, Search, Section, State, Warning } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
-import { KeyPanel } from "./key_panel";
+import { guardedCommand, KeyPanel } from "./key_panel";
 import { ReadableKeys } from "./readable_keys";
 
 const PREVIEW_BYTES = 400;
 const REDRAW_MS = 250;
+const KEPT_CHANGES = 1000;
+const NO_RIGHT = new ApiError(403, "permission denied: your roles do not let you read these keys");
 
 const folderOf = (key: Bytes) => key.slice(0, key.lastIndexOf("/") + 1);
 
@@ -68,7 +71,8 @@ function entryColumns(prefix: Bytes): Column<Entry>[] {
 }
 
 const CHANGE_COLUMNS: Column<Change>[] = [
-  { head: "Key", class: "m", cell: ({ key }) => <a href={keyLink(key)}>{escaped(key)}</a> },
+  // The link keeps the prefix, so the watch and its list go on.
+  { head: "Key", class: "m", cell: ({ key }) => <a href={hrefWith({ key: escaped(key) })}>{escaped(key)}</a> },
   {
     head: "Value",
     class: "m two",
@@ -79,19 +83,23 @@ const CHANGE_COLUMNS: Column<Change>[] = [
 
 function LiveChanges({ prefix }: { prefix: Bytes }) {
   const [attempt, setAttempt] = useState(0);
-  const [state, setState] = useState<{ changes?: Change[]; error?: Error }>({});
+  const [state, setState] = useState<{ changes?: Change[]; total?: number; error?: Error }>({});
   // biome-ignore lint/correctness/useExhaustiveDependencies: a new attempt restarts the watch.
   useEffect(() => {
     const watch = new AbortController();
     let changes: Change[] | undefined;
+    let total = 0;
     // A busy prefix changes more often than a page can be drawn.
     const timer = setInterval(
-      () => setState((old) => (old.changes === changes && !old.error ? old : { changes })),
+      () => setState((old) => (old.changes === changes && !old.error ? old : { changes, total })),
       REDRAW_MS,
     );
     async function follow() {
       for await (const batch of watchPrefix(prefix, watch.signal)) {
-        changes = [...batch.reverse(), ...(changes ?? [])].slice(0, PAGE_ROWS);
+        total += batch.length;
+        // The list shows only the beginning of each value.
+        const cut = batch.map((change) => ({ ...change, value: change.value.slice(0, PREVIEW_BYTES + 1) }));
+        changes = [...cut.reverse(), ...(changes ?? [])].slice(0, KEPT_CHANGES);
       }
     }
     follow().catch((error) => {
@@ -125,9 +133,17 @@ function LiveChanges({ prefix }: { prefix: Bytes }) {
           )}
         </Loaded>
       )}
+      {(state.total ?? 0) > KEPT_CHANGES && (
+        <Warning>
+          These are the newest {plural(KEPT_CHANGES, "change")} of {count(state.total ?? 0)}. The command shows all.
+        </Warning>
+      )}
     </Section>
   );
 }
+
+const bytesOf = ({ value, binary }: Record<"value" | "binary", string>) =>
+  binary ? unescaped(value) : fromText(value);
 
 function NewKeyAction({ prefix }: { prefix: Bytes }) {
   return (
@@ -144,13 +160,13 @@ function NewKeyAction({ prefix }: { prefix: Bytes }) {
           hint: "Write a backslash as \\\\, and any byte as \\xHH.",
         },
         value: { label: "Value", type: "lines" },
+        binary: { label: "The value is binary, and written as the key is", type: "checkbox" },
       }}
-      command={({ key, value }) => {
-        const word = txnWord(unescaped(key));
-        return cairn("txn", [`if missing(${word})`, `then put ${word} ${txnWord(fromText(value))}`]);
-      }}
-      run={async ({ key, value }) => {
-        await putKey(unescaped(key), fromText(value), "0");
+      command={({ key, ...value }) =>
+        guardedCommand(unescaped(key), "0", `put ${txnWord(unescaped(key))} ${txnWord(bytesOf(value))}`)
+      }
+      run={async ({ key, ...value }) => {
+        await putKey(unescaped(key), bytesOf(value), "0");
         go(keyLink(unescaped(key)));
         return `${key} is created.`;
       }}
@@ -169,7 +185,10 @@ function crumbsOf(prefix: Bytes): [string, string][] {
 export function KeysPage({ params }: { params: Params }) {
   const { after = "", key, live } = params;
   const prefix = unescaped(params.prefix ?? "");
-  const query = useQuery([prefix, after], () => listKeys(prefix, unescaped(after), PAGE_ROWS), 3000);
+  // A refusal would be a failure in the audit log, so the page does not ask for what it cannot get.
+  const mayRead = useMay()({ keys: "read", prefix });
+  const list = () => (mayRead ? listKeys(prefix, unescaped(after), PAGE_ROWS) : Promise.reject(NO_RIGHT));
+  const query = useQuery([prefix, after, mayRead], list, 3000);
   const lacksRight = query.error instanceof ApiError && query.error.lacksRight;
   const lead = lacksRight
     ? "Your roles do not cover all keys here."
@@ -210,7 +229,7 @@ export function KeysPage({ params }: { params: Params }) {
           {live && <LiveChanges key={prefix} prefix={prefix} />}
           <section class="sec">
             <div class="filter">
-              <Search param="prefix" label="Key begins with" />
+              <Search param="prefix" label="Key begins with" exact />
             </div>
             {lacksRight ? (
               <ReadableKeys key={prefix} below={prefix} refusal={query.error} />

@@ -1,8 +1,9 @@
 // Leases and their keys.
+import { useRef } from "preact/hooks";
 import { call } from "../api/http";
 import { getLease, type Lease, leaseIds, leaseKeys } from "../api/keys";
 import { useQuery } from "../api/query";
-import { escaped } from "../bytes";
+import { type Bytes, escaped } from "../bytes";
 import { cairn } from "../command";
 import { duration, hexId, plural } from "../format";
 import { href, hrefWith, offsetOf, type Params, setFilter } from "../route";
@@ -33,6 +34,39 @@ const COLUMNS: Column<Lease>[] = [
   { head: "Granted", class: "n", width: 90, cell: (lease) => duration(lease.grantedS) },
 ];
 
+const countKeys = async (id: string) => (await leaseKeys(id, 0, 1)).total;
+
+/** Keeps the count up to date in an open dialog, and notes in `shown` what the person sees. */
+function RevokeText({ id, shown }: { id: string; shown: { current: number } }) {
+  shown.current = useQuery([id], () => countKeys(id)).data ?? shown.current;
+  return <>The lease ends, which deletes {plural(shown.current, "key")}.</>;
+}
+
+function RevokeAction({ id, keys, total }: { id: string; keys: Bytes[]; total: number }) {
+  const name = hexId(id);
+  const shown = useRef(total);
+  return (
+    <Action
+      label="Revoke"
+      needs={keys.map((key) => ({ keys: "write", key }))}
+      title={`Revoke the lease ${name}?`}
+      prepare={async () => {
+        shown.current = await countKeys(id);
+        return { text: <RevokeText id={id} shown={shown} /> };
+      }}
+      confirm={name}
+      command={() => cairn("lease revoke", [name])}
+      run={async () => {
+        const [seen, now] = [shown.current, await countKeys(id)];
+        if (now > seen) throw new Error(`The lease has ${plural(now, "key")} by now. Revoke it again to delete them.`);
+        await call("/v3/lease/revoke", { ID: id });
+        setFilter({ lease: undefined });
+        return `The lease is revoked, with ${plural(now, "key")}.`;
+      }}
+    />
+  );
+}
+
 function LeasePanel({ id }: { id: string }) {
   const offset = offsetOf("afterSecond");
   const query = useQuery([id, offset], async () => ({
@@ -52,19 +86,7 @@ function LeasePanel({ id }: { id: string }) {
               ]}
             />
             <div class="acts">
-              <Action
-                label="Revoke"
-                needs={lease.keys.map((key) => ({ keys: "write", key }))}
-                title={`Revoke the lease ${name}?`}
-                text={`The lease ends, which deletes ${plural(lease.total, "key")}.`}
-                confirm={name}
-                command={() => cairn("lease revoke", [name])}
-                run={async () => {
-                  await call("/v3/lease/revoke", { ID: id });
-                  setFilter({ lease: undefined });
-                  return "The lease is revoked.";
-                }}
-              />
+              <RevokeAction {...lease} />
             </div>
             <div>
               <Table

@@ -2,6 +2,7 @@
 import { useRef } from "preact/hooks";
 import { ApiError, call } from "../api/http";
 import { useQuery } from "../api/query";
+import { useMay } from "../api/rights";
 import { cairn } from "../command";
 import { count, duration, hexId, plural, size } from "../format";
 import { href, type Params } from "../route";
@@ -254,7 +255,12 @@ function memberColumns(leader: string, hasObservers: boolean): Column<Member>[] 
   ];
 }
 
+/** A refusal would be a failure in the audit log, so the page does not ask for what it cannot get. */
 export function OverviewPage({ params }: { params: Params }) {
+  return useMay()({ cluster: "read" }) ? <ClusterOverview params={params} /> : <OwnOverview />;
+}
+
+function ClusterOverview({ params }: { params: Params }) {
   usePage("Overview", cairn("doctor"));
   // An hour of samples would be most of the first view's bytes.
   const spanMs = (params.span === "hour" ? 60 : 15) * 60_000;

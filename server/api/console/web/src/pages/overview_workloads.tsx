@@ -7,10 +7,10 @@ import { findServices, type ServiceList, type ServiceSummary } from "../api/regi
 import { type XdsStatus, xdsStatus } from "../api/xds";
 import { count, lastWord, oneLine, plural, time } from "../format";
 import { href } from "../route";
-import { Section, State, type Tone, Warning } from "../ui/parts";
+import { Age, Section, State, type Tone, Warning } from "../ui/parts";
 import { type Column, PAGE_ROWS, Table } from "../ui/table";
 import { authorsText } from "./protection";
-import { healthyShare, serviceLink, servicesText } from "./services";
+import { hasOnlyDrains, healthyShare, serviceLink, servicesText } from "./services";
 
 // The overview must also work without a quorum.
 const STALE = { read: { stale: true } };
@@ -53,8 +53,9 @@ function Row({ tone, word, text, link, named, total }: RowProps) {
 }
 
 function serviceLabel(summary: ServiceSummary): string {
-  const { namespace, service, degraded } = summary;
-  return `${namespace === "default" ? "" : `${namespace}/`}${service} (${degraded ? "degraded" : healthyShare(summary)})`;
+  const { namespace, service, degraded, draining = 0 } = summary;
+  const state = degraded ? "degraded" : hasOnlyDrains(summary) ? `${count(draining)} draining` : healthyShare(summary);
+  return `${namespace === "default" ? "" : `${namespace}/`}${service} (${state})`;
 }
 
 function servicesRow({ services, counts }: ServiceList, unlisted: Trouble[]): RowProps {
@@ -189,6 +190,7 @@ export function Workloads() {
     <>
       <Section title="Services and configurations">
         {failure && <Warning>This part is incomplete: {failure.message}</Warning>}
+        <Age of={services.data} />
         <ul class="finds">
           {rows.map((row) => (
             <Row key={`${row.word} ${row.tone}`} {...row} />

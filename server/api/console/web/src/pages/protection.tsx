@@ -3,7 +3,7 @@ import { config, type Demands, type Description, type Draft, type Release } from
 import { useQuery } from "../api/query";
 import { count, duration, oneLine, time } from "../format";
 import { href } from "../route";
-import type { Field } from "../ui/action";
+import type { Field } from "../ui/fields";
 import { Section, State } from "../ui/parts";
 import { type Column, PAGE_ROWS, Table } from "../ui/table";
 

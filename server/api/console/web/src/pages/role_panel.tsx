@@ -5,7 +5,8 @@ import { escaped, prefixEnd, unescaped } from "../bytes";
 import { cairn, type Word } from "../command";
 import { lastWord } from "../format";
 import { setFilter } from "../route";
-import { Action, type Field } from "../ui/action";
+import { Action } from "../ui/action";
+import type { Field } from "../ui/fields";
 import { Panel } from "../ui/parts";
 
 /** The actions of each kind of grant. */
@@ -31,8 +32,10 @@ export function describeRange(permission: KeyPermission): {
   return { text: `${escaped(key)} up to ${escaped(end)}`, words: [...words, { bytes: end }], flags: {} };
 }
 
+const typeOf = ({ read, write }: KeyPermission) => `${read ? "read" : ""}${write ? "write" : ""}`;
+
 function describePermission(permission: KeyPermission): string {
-  return `keys ${permission.read ? "read" : ""}${permission.write ? "write" : ""} ${describeRange(permission).text}`;
+  return `keys ${typeOf(permission)} ${describeRange(permission).text}`;
 }
 
 function describeGrant({ kind, action, namespace, name, prefix, path }: Grant): string {
@@ -70,14 +73,17 @@ const TARGET_FIELDS: Record<string, Record<string, Field>> = {
 };
 
 function GrantAction({ role, kind }: { role: string; kind: string }) {
-  const grantOf = ({ action = "", namespace = "", name = "", prefix, path = "" }: Record<string, string>): Grant => ({
-    kind: `KIND_${kind.toUpperCase()}`,
-    action: `ACTION_${action.toUpperCase()}`,
-    namespace,
-    name,
-    prefix: ["config", "service"].includes(kind) && Boolean(prefix || !namespace || (kind === "service" && !name)),
-    path,
-  });
+  function grantOf({ action = "", namespace = "", name = "", prefix, path = "" }: Record<string, string>): Grant {
+    if (name && !namespace) throw new Error("Name the service's namespace, or leave the service empty too.");
+    return {
+      kind: `KIND_${kind.toUpperCase()}`,
+      action: `ACTION_${action.toUpperCase()}`,
+      namespace,
+      name,
+      prefix: ["config", "service"].includes(kind) && Boolean(prefix || !namespace || (kind === "service" && !name)),
+      path,
+    };
+  }
   const fields: Record<string, Field> = { action: { label: "Action", type: ACTIONS[kind] }, ...TARGET_FIELDS[kind] };
   return (
     <Action
@@ -94,7 +100,18 @@ function GrantAction({ role, kind }: { role: string; kind: string }) {
   );
 }
 
-function GrantKeysAction({ role }: { role: string }) {
+/** A new permission replaces the one on the same range, so it includes what the role has there. */
+function permissionOf({ type, key = "", prefix, all }: Record<string, string>, had: KeyPermission[]): KeyPermission {
+  if (Boolean(key) === Boolean(all)) throw new Error("Give a key, or else tick “All keys”.");
+  if (key.includes("*")) throw new Error('* is no wildcard. Leave it out, and tick "Also keys that begin with it".');
+  const bytes = unescaped(key);
+  const range = prefix || all ? prefixRange(bytes) : { key: btoa(bytes), range_end: "" };
+  const earlier = had.find((each) => each.key === range.key && each.rangeEnd === range.range_end);
+  const gives = (right: "read" | "write") => Boolean(type?.includes(right) || earlier?.[right]);
+  return { key: range.key, rangeEnd: range.range_end, read: gives("read"), write: gives("write") };
+}
+
+function GrantKeysAction({ role: { name: role, keys } }: { role: Role }) {
   return (
     <Action
       label="Grant keys"
@@ -104,16 +121,22 @@ function GrantKeysAction({ role }: { role: string }) {
         type: { label: "Action", type: ["read", "write", "readwrite"] },
         key: { label: "Key" },
         prefix: { label: "Also keys that begin with it", type: "checkbox", initial: "on" },
+        all: { label: "All keys", type: "checkbox" },
       }}
-      command={({ type, key, prefix }) =>
-        cairn("role grant-permission", [role, type, { bytes: unescaped(key) }], { prefix: Boolean(prefix) })
-      }
-      run={async ({ type, key, prefix }) => {
-        if (key?.includes("*"))
-          throw new Error('* is no wildcard. Leave it out, and tick "Also keys that begin with it".');
-        const range = prefix ? prefixRange(unescaped(key)) : { key: btoa(unescaped(key)) };
-        await auth("role/grant", { name: role, perm: { permType: type.toUpperCase(), ...range } });
-        return `Role ${role} has the right.`;
+      command={(values) => {
+        const permission = permissionOf(values, keys);
+        const { words, flags } = describeRange(permission);
+        return cairn("role grant-permission", [role, typeOf(permission), ...words], flags);
+      }}
+      run={async (values) => {
+        const permission = permissionOf(values, keys);
+        const perm = {
+          permType: typeOf(permission).toUpperCase(),
+          key: permission.key,
+          range_end: permission.rangeEnd,
+        };
+        await auth("role/grant", { name: role, perm });
+        return `Role ${role} has the right: ${describePermission(permission)}.`;
       }}
     />
   );
@@ -159,7 +182,7 @@ export function RolePanel({ role: { name: role, keys, grants } }: { role: Role }
         ))}
       </ul>
       <div class="acts">
-        <GrantKeysAction role={role} />
+        <GrantKeysAction role={{ name: role, keys, grants }} />
         {Object.keys(ACTIONS).map((kind) => (
           <GrantAction key={kind} role={role} kind={kind} />
         ))}

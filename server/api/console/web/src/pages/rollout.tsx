@@ -1,5 +1,5 @@
 // The running or last rollout of a configuration, with live counts.
-import { AUTHOR, config, diffOf, type Release, type Rollout } from "../api/config";
+import { AUTHOR, config, type Description, diffOf, type Release, type Rollout, releaseOf } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
 import { cairn } from "../command";
 import { count, duration, lastWord, plural, time } from "../format";
@@ -9,9 +9,11 @@ import { ConfigDiff } from "../ui/diff";
 import { Bar, Head, Loaded, Section, State, type Tone, Warning } from "../ui/parts";
 import { ClientList, RestartWarning } from "./config_client_list";
 import { RevealReasons, reasonText } from "./config_clients";
-import { configCrumbs } from "./config_parts";
+import { COMMENT, configCrumbs } from "./config_parts";
 import { emergencyFields } from "./protection";
+import { OpenAsDraftAction } from "./release_as_draft";
 import { Metrics, metricRule } from "./rollout_metrics";
+import { planFields, planOf, rolloutCommand } from "./rollout_plan";
 import { formatStep } from "./rollout_steps";
 
 /** The differences between larger releases load only on their own page. */
@@ -35,8 +37,9 @@ function Counts(rollout: Rollout) {
     ["left", "warning", "Left without a report", gone],
     ["rejected", "critical", "Rejected", rejected],
   ];
+  const share = `${count(applied)} of ${plural(selected, "selected client")}`;
   return (
-    <Section title={`${count(applied)} of ${plural(selected, "selected client")} applied the release`}>
+    <Section title={isRunning(rollout) ? `${share} applied the release` : `By its end, ${share} had applied it`}>
       <Bar kind="crowd" total={selected} shares={counts.map(([look, , , value]) => [look, value])} />
       <dl class="legend">
         {counts.map(([look, tone, label, value]) => (
@@ -117,8 +120,7 @@ function guardRules({ plan: { guard, repair }, deadlineInS }: Rollout): string[]
 /** Returns null if the two releases are too large. */
 async function smallDiff(request: { namespace: string; from: string; to: string }) {
   const bytesOf = async (number: string) => {
-    const page = { namespace: request.namespace, before: String(BigInt(number) + 1n), limit: 1 };
-    const [release] = (await config<{ releases: Release[] }>("history", page)).releases;
+    const release = await releaseOf(request.namespace, number);
     return release ? Number(release.bytes) + JSON_BYTES_OF_ITEM * release.items : 0;
   };
   const [from, to] = await Promise.all([bytesOf(request.from), bytesOf(request.to)]);
@@ -142,7 +144,11 @@ function Plan({ namespace, rollout }: { namespace: string; rollout: Rollout }) {
       <h2>What changes</h2>
       <Loaded query={diff}>
         {(changes) =>
-          changes ? <ConfigDiff diff={changes} /> : <a href={href("diff", request)}>Show the differences</a>
+          changes ? (
+            <ConfigDiff namespace={namespace} diff={changes} />
+          ) : (
+            <a href={href("diff", request)}>Show the differences</a>
+          )
         }
       </Loaded>
     </aside>
@@ -185,7 +191,7 @@ function RolloutActions({ namespace, rollout }: { namespace: string; rollout: Ro
         cairn("config rollout promote", [namespace], { id, complete, "from-step": fromStep, force, emergency })
       }
       run={async ({ emergency }) => {
-        await config("promote-rollout", {
+        const { rollout: after } = await config<{ rollout: Rollout }>("promote-rollout", {
           namespace,
           id,
           complete,
@@ -194,7 +200,7 @@ function RolloutActions({ namespace, rollout }: { namespace: string; rollout: Ro
           emergency: emergency || undefined,
           author: AUTHOR,
         });
-        return complete ? `All clients get release ${target}.` : "The next step has begun.";
+        return isRunning(after) ? `Step ${after.step + 1} has begun.` : `All clients get release ${target}.`;
       }}
     />
   );
@@ -216,6 +222,39 @@ function RolloutActions({ namespace, rollout }: { namespace: string; rollout: Ro
       {Boolean(plan.bakeS) && <PauseAction namespace={namespace} rollout={rollout} />}
       {promote("Complete", true, isLast ? "main" : undefined)}
       {!isLast && promote(`Go to step ${step + 2}`, false, "main")}
+    </>
+  );
+}
+
+function AfterAbortActions({ namespace, rollout: { base, target, plan } }: { namespace: string; rollout: Rollout }) {
+  return (
+    <>
+      <OpenAsDraftAction namespace={namespace} number={target} />
+      <Action
+        label="Roll out again"
+        needs={[
+          { config: "publish", namespace },
+          { config: "rollout", namespace },
+        ]}
+        title={`Roll out release ${target} again`}
+        text="A new release gets its content. The guard keeps the other rules of the aborted rollout."
+        prepare={async () => {
+          const { summary } = await config<Description>("describe", { namespace });
+          if (summary.release === base) return {};
+          throw new Error(
+            `Release ${summary.release} has come since, and would be undone. Open it as a draft instead.`,
+          );
+        }}
+        fields={{ ...planFields(plan), comment: COMMENT }}
+        command={({ comment, ...values }) =>
+          rolloutCommand([namespace], planOf(values, plan), { to: target, base, comment })
+        }
+        run={async ({ comment, ...values }) => {
+          const request = { namespace, to: target, base, comment, rollout: planOf(values, plan), author: AUTHOR };
+          const { release, warnings } = await config<{ release: Release; warnings: string[] }>("rollback", request);
+          return { message: `Release ${release.number} is rolling out.`, warnings };
+        }}
+      />
     </>
   );
 }
@@ -275,7 +314,11 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
         Started by {rollout.author || "an unnamed author"} at {time(rollout.timeMs)}
       </span>
       {rollout.movedBy && <span>Last changed by {rollout.movedBy}</span>}
-      {rollout.reason && <span>Reason: {rollout.reason}</span>}
+      {rollout.reason && (
+        <span>
+          {rollout.movedBy === "guard" ? "When the guard decided" : "Reason"}: {rollout.reason.replace(/^guard: /, "")}
+        </span>
+      )}
       {rollout.concernedChild && <span>Affected: {rollout.concernedChild}</span>}
     </>
   );
@@ -288,6 +331,7 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
         command={cairn("config rollout status", [namespace])}
       >
         {rollout && isRunning(rollout) && <RolloutActions namespace={namespace} rollout={rollout} />}
+        {rollout?.state === "ROLLOUT_STATE_ABORTED" && <AfterAbortActions namespace={namespace} rollout={rollout} />}
       </Head>
       <Loaded query={query}>
         {({ rollout }) =>
@@ -305,8 +349,8 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
               )}
               {rollout.state === "ROLLOUT_STATE_ABORTED" && rollout.movedBy === "guard" && (
                 <Warning>
-                  Clients have the earlier release again; restart those that are down. Correct the release. If the cause
-                  lay elsewhere, roll out release {rollout.target} again.
+                  Clients have the earlier release again; restart those that are down. Open release {rollout.target} as
+                  a draft to correct it. If the cause lay elsewhere, roll it out again.
                 </Warning>
               )}
               <Metrics rollout={rollout} />

@@ -55,13 +55,14 @@ function Watchers({ name, after }: { name: ServiceName; after?: string }) {
 /** Describes the whole service, whatever the filters are. */
 function Health({ summary }: { summary: ServiceSummary | null }) {
   if (!summary) return <State tone="none">No instance is registered</State>;
-  const { healthy, instances, degraded } = summary;
+  const { instances, degraded, held } = summary;
+  const healthy = summary.healthy - (held ?? 0);
   return (
     <>
       <State tone={!healthy || degraded ? "critical" : healthy < instances ? "warning" : "passing"} tag>
         {count(healthy)} of {plural(instances, "instance")} healthy
       </State>
-      {degraded && <State tone="critical">degraded: some failed instances still count as healthy</State>}
+      {degraded && <State tone="critical">degraded: {plural(held ?? 0, "failed instance")} still offered</State>}
     </>
   );
 }

@@ -3,7 +3,7 @@ import { config, orderedConfigs, type Release } from "../api/config";
 import { useQuery } from "../api/query";
 import { type HealthPoint, type ServiceEvent, type ServiceHistory, serviceHistory } from "../api/registry";
 import { cairn } from "../command";
-import { count, lastWord, oneLine, time } from "../format";
+import { count, lastWord, oneLine, time, ZONE } from "../format";
 import { href, offsetOf, type Params } from "../route";
 import { Choice, Head, Loaded, Search, Section, State, type Tone } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
@@ -31,17 +31,36 @@ function addressText({ address, port }: ServiceEvent): string {
   return port ? `${address.includes(":") ? `[${address}]` : address}:${port}` : address;
 }
 
+const serviceText = ({ namespace, service }: ServiceEvent) =>
+  namespace === "default" ? service : `${namespace}/${service}`;
+
+const TIME_COLUMN: Column<{ timeMs: string }> = {
+  head: `Time (${ZONE})`,
+  class: "when",
+  cell: (row) => time(row.timeMs),
+};
+
+function InstanceCell(event: ServiceEvent) {
+  const { namespace, service, id, cause } = event;
+  return (
+    <>
+      {id && <a href={href("history", { namespace, service, id })}>{id}</a>}
+      <span class="small">{[serviceText(event), cause].filter(Boolean).join(" · ")}</span>
+    </>
+  );
+}
+
 const EVENT_COLUMNS: Column<EventRow>[] = [
-  { head: "Time", cell: (row) => time(row.timeMs) },
+  TIME_COLUMN,
   {
     head: "Instance",
     class: "m",
     width: 140,
-    cell: ({ namespace, service, id }) => id && <a href={href("history", { namespace, service, id })}>{id}</a>,
+    cell: (row) => <InstanceCell {...row} />,
   },
   { head: "Address", class: "m two s", width: 150, cell: addressText },
   { head: "Event", cell: (row) => <State tone={eventWord(row)[0]}>{eventWord(row)[1]}</State> },
-  { head: "Cause", class: "prose", cell: (row) => row.cause },
+  { head: "Cause", class: "prose s", cell: (row) => row.cause },
   { head: "By", class: "s", width: 80, cell: (row) => row.user },
   { head: "From", class: "m two l", width: 110, cell: (row) => row.callerAddress },
   { head: "Healthy", class: "n l", cell: (row) => `${count(row.healthy)} of ${count(row.instances)}` },
@@ -51,15 +70,11 @@ const SERVICE_COLUMN: Column<EventRow> = {
   head: "Service",
   class: "m s",
   width: 120,
-  cell: ({ namespace, service }) => (
-    <a href={href("history", { namespace, service })}>
-      {namespace === "default" ? service : `${namespace}/${service}`}
-    </a>
-  ),
+  cell: (row) => <a href={href("history", { namespace: row.namespace, service: row.service })}>{serviceText(row)}</a>,
 };
 
 const RELEASE_COLUMNS: Column<NamedRelease>[] = [
-  { head: "Time", cell: (row) => time(row.timeMs) },
+  TIME_COLUMN,
   { head: "Configuration", class: "m", width: 160, cell: (row) => row.namespace },
   {
     head: "Release",

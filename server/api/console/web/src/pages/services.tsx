@@ -1,5 +1,6 @@
 // The list of services.
 import { useTroubles } from "../api/events";
+import { ApiError } from "../api/http";
 import { useQuery } from "../api/query";
 import { findServices, registry, type ServiceList, type ServiceName, type ServiceSummary } from "../api/registry";
 import { rightsApply } from "../api/session";
@@ -16,10 +17,18 @@ export const serviceLink = ({ namespace, service }: ServiceName) => href("servic
 /** The command line needs no flag for the default namespace. */
 export const namespaceFlag = (namespace: string) => ({ namespace: namespace === "default" ? "" : namespace });
 
-export const healthyShare = ({ healthy, instances }: Pick<ServiceSummary, "healthy" | "instances">) =>
-  `${count(healthy)} of ${count(instances)}`;
+export const healthyShare = ({
+  healthy,
+  held = 0,
+  instances,
+}: Pick<ServiceSummary, "healthy" | "held" | "instances">) => `${count(healthy - held)} of ${count(instances)}`;
 
-function health({ degraded, healthy, instances }: ServiceSummary): [Tone, string] {
+export const hasOnlyDrains = ({ healthy, draining = 0, instances, degraded }: ServiceSummary) =>
+  !degraded && healthy > 0 && draining > 0 && healthy + draining === instances;
+
+function health(summary: ServiceSummary): [Tone, string] {
+  const { degraded, healthy, instances, draining = 0 } = summary;
+  if (hasOnlyDrains(summary)) return ["draining", `${count(draining)} draining`];
   if (degraded) return ["critical", "degraded"];
   if (!healthy) return ["critical", "none healthy"];
   return healthy < instances ? ["warning", "partly healthy"] : ["passing", "healthy"];
@@ -39,6 +48,8 @@ export function splitAddress(text: string): { host: string; port?: string } {
   const [, ipv6, host, port] = /^(?:\[(.*)\]|([^:]*))(?::(\d+))?$/.exec(text) ?? [];
   return { host: ipv6 ?? host ?? text, port };
 }
+
+const FAILED_PRECONDITION = 9;
 
 export function RegisterAction({ namespace = "default", service }: Partial<ServiceName>) {
   const tagsOf = (text: string) =>
@@ -65,6 +76,7 @@ export function RegisterAction({ namespace = "default", service }: Partial<Servi
       command={({ namespace, service, id, address, zone, version, tags }) =>
         cairn("service register", [service, address], {
           id,
+          new: true,
           zone,
           version,
           tag: tagsOf(tags),
@@ -76,11 +88,13 @@ export function RegisterAction({ namespace = "default", service }: Partial<Servi
         const ports = port ? [{ number: Number(port) }] : [];
         const instances = [{ ...names, address: host, ports, tags: tagsOf(tags) }];
         // With ifUnchanged, a mistyped id cannot replace another instance.
-        const { results } = await registry<{ results: { error: string }[] }>("register", {
+        const { results } = await registry<{ results: { code: number; error: string }[] }>("register", {
           instances,
           ifUnchanged: true,
         });
-        if (results[0]?.error) throw new Error(results[0].error);
+        if (results[0]?.code === FAILED_PRECONDITION && results[0].error.includes("generation"))
+          throw new Error(`${names.id} is registered already. Choose another id, or edit that instance.`);
+        if (results[0]?.error) throw new ApiError(400, results[0].error);
         return `${names.id} is registered.`;
       }}
     />
@@ -123,8 +137,8 @@ export const SERVICE_COLUMNS: Column<ServiceSummary>[] = [
           kind="bar inline"
           total={row.instances}
           shares={[
-            ["used", row.healthy],
-            [health(row)[0] === "critical" ? "bad" : "short", row.instances - row.healthy],
+            ["used", row.healthy - (row.held ?? 0)],
+            [health(row)[0] === "critical" ? "bad" : "short", row.instances - row.healthy + (row.held ?? 0)],
           ]}
         />
       </>

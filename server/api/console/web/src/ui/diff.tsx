@@ -1,24 +1,35 @@
 // Shows the differences between two texts or two releases.
 import { Fragment } from "preact";
-import { useMemo } from "preact/hooks";
-import type { Diff, Item } from "../api/config";
+import { useMemo, useState } from "preact/hooks";
+import { type Diff, type Item, parentsOf, parentsText, type Release } from "../api/config";
+import { ONCE, useQuery } from "../api/query";
 import { lastWord, plural } from "../format";
 import { lineDiff } from "../line_diff";
 import { Warning } from "./parts";
 import { usePages } from "./table";
 
-const MAX_LINES = 500;
+/** More lines at once would make the page slow. */
+const FIRST_LINES = 500;
+const FURTHER_LINES = 5000;
 
 export function TextDiff({ before, after }: { before: string | undefined; after: string | undefined }) {
   const lines = useMemo(() => lineDiff(before, after), [before, after]);
+  const [shown, setShown] = useState(FIRST_LINES);
+  const rest = lines.length - shown;
   return (
     <pre>
-      {lines.slice(0, MAX_LINES).map(({ kind, number, text }) => (
+      {lines.slice(0, shown).map(({ kind, number, text }) => (
         <span key={`${kind}${number}`} class={kind} data-n={number}>
           {text}
         </span>
       ))}
-      {lines.length > MAX_LINES && <span class="dim">and {plural(lines.length - MAX_LINES, "more line")}</span>}
+      {rest > 0 && (
+        <button type="button" class="btn line" onClick={() => setShown(shown + FURTHER_LINES)}>
+          {rest > FURTHER_LINES
+            ? `Show more of the ${plural(rest, "other line")}`
+            : `Show ${plural(rest, "more line")}`}
+        </button>
+      )}
     </pre>
   );
 }
@@ -62,7 +73,26 @@ function allChanges({ items, inherited = [], overridden = [] }: Diff) {
   ];
 }
 
-export function ConfigDiff({ diff }: { diff: Diff }) {
+function formatText({ before, after }: Diff["items"][number]): string {
+  const formats = [before, after].flatMap((item) => (item && !item.hidden ? lastWord(item.format) : []));
+  return [...new Set(formats)].join(" → ");
+}
+
+interface ConfigDiffProps {
+  namespace: string;
+  diff: Diff;
+  /** Those of a draft. */
+  newParents?: Release["parents"];
+}
+
+function ParentsChange({ namespace, diff: { from, to }, newParents }: ConfigDiffProps) {
+  const load = () => Promise.all([parentsOf(namespace, from), newParents ?? parentsOf(namespace, to)]);
+  const { data } = useQuery([namespace, from, to, newParents], load, ONCE);
+  return <Warning>The parents change{data && ` from ${parentsText(data[0])} to ${parentsText(data[1])}`}.</Warning>;
+}
+
+export function ConfigDiff(props: ConfigDiffProps) {
+  const { diff } = props;
   const [items, pages] = usePages(useMemo(() => allChanges(diff), [diff]));
   return (
     <>
@@ -72,7 +102,7 @@ export function ConfigDiff({ diff }: { diff: Diff }) {
             <Fragment key={`${change.word} ${change.key}`}>
               <header>
                 <b class="m cut">{change.key}</b>
-                <span class="dim">{lastWord((change.after ?? change.before)?.format ?? "")}</span>
+                <span class="dim">{formatText(change)}</span>
                 <span class="two">{change.word}</span>
               </header>
               <ItemDiff before={change.before} after={change.after} />
@@ -83,7 +113,7 @@ export function ConfigDiff({ diff }: { diff: Diff }) {
         <p class="more">No item changes.</p>
       )}
       {pages}
-      {diff.parentsChanged && <Warning>The parents change.</Warning>}
+      {diff.parentsChanged && <ParentsChange {...props} />}
       {diff.schemaChanged && <Warning>The schema changes.</Warning>}
       {diff.guardChanged && <Warning>The guard changes.</Warning>}
       {diff.more && <Warning>More items change than one answer can hold.</Warning>}

@@ -3,11 +3,10 @@ import { useState } from "preact/hooks";
 import { listConfigs } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
 import { findServices } from "../api/registry";
-import { askForLogin } from "../api/session";
 import { go, href } from "../route";
 import { switchTheme } from "../theme";
-import { Modal } from "./action";
-import { loginLabel, MENU } from "./navigation";
+import { Modal } from "./modal";
+import { logInOrOut, loginLabel, MENU } from "./navigation";
 
 interface Found {
   name: string;
@@ -25,9 +24,8 @@ function localChoices(): Found[] {
   return [
     ...[...buttons].map((button) => ({ name: button.textContent, kind: "on this page", choose: () => button.click() })),
     ...MENU.map(({ label, page }) => link(label, "page", href(page))),
-    link("Leases", "page", href("leases")),
     { name: "Switch between light and dark", kind: "console", choose: switchTheme },
-    ...(login ? [{ name: login, kind: "console", choose: askForLogin }] : []),
+    ...(login ? [{ name: login, kind: "console", choose: logInOrOut }] : []),
   ];
 }
 

@@ -6,14 +6,16 @@ import { href, route } from "../route";
 import { useStore } from "../store";
 import { switchTheme } from "../theme";
 import { Icon, State } from "./parts";
+import { afterAskingForUnsavedText } from "./unsaved";
 
 /** `key` opens the page after g. `below` lists the pages that the entry stands for too. */
 export const MENU = [
   { page: "overview", label: "Overview", key: "o", icon: "cairn" },
   { page: "events", label: "Events", key: "e" },
   { page: "load", label: "Load", key: "l", below: ["usage"] },
-  { page: "services", label: "Services", key: "s", icon: "service", below: ["service", "history"] },
+  { page: "services", label: "Services", key: "s", icon: "service", below: ["service"] },
   { page: "instances", label: "Instances", key: "i" },
+  { page: "history", label: "History", key: "h" },
   { page: "graph", label: "Dependencies", key: "g" },
   { page: "xds", label: "xDS", key: "x" },
   {
@@ -23,7 +25,8 @@ export const MENU = [
     icon: "config",
     below: ["config", "draft", "diff", "compare", "clients", "rollout"],
   },
-  { page: "keys", label: "Keys", key: "k", icon: "key", below: ["leases"] },
+  { page: "keys", label: "Keys", key: "k", icon: "key" },
+  { page: "leases", label: "Leases", key: "t" },
   { page: "zookeeper", label: "ZooKeeper", key: "z" },
   { page: "access", label: "Access", key: "a", icon: "access" },
   { page: "audit", label: "Audit", key: "u", icon: "audit" },
@@ -33,6 +36,27 @@ export const MENU = [
 export function loginLabel(): string | undefined {
   if (token.value) return "Log out";
   return session.value.state === "open" && session.value.enabled && !session.value.user ? "Log in" : undefined;
+}
+
+export const logInOrOut = () => afterAskingForUnsavedText(askForLogin);
+
+/** A phone's menu has only the entries with an icon. This lists the others of the current one, and names the user. */
+export function PhoneMenu({ user }: { user: string }) {
+  const { page } = useStore(route);
+  const at = MENU.findIndex((entry) => entry.page === page || entry.below?.includes(page));
+  const sectionOf = (place: number) => MENU.slice(0, place + 1).filter((entry) => entry.icon).length;
+  const entries = MENU.filter((_, place) => sectionOf(place) === sectionOf(at));
+  return (
+    <p class="phone-menu">
+      {entries.length > 1 &&
+        entries.map((entry) => (
+          <a key={entry.page} href={href(entry.page)} aria-current={entry === MENU[at] ? "page" : undefined}>
+            {entry.label}
+          </a>
+        ))}
+      <span class="cut">{user}</span>
+    </p>
+  );
 }
 
 export function FindButton({ onClick }: { onClick: () => void }) {
@@ -82,7 +106,7 @@ export function Navigation({ user, onFind }: { user: string; onFind: () => void 
           {user || "No login"}
         </span>
         {login && (
-          <button type="button" class="btn bare line" aria-label={login} title={login} onClick={askForLogin}>
+          <button type="button" class="btn bare line" aria-label={login} title={login} onClick={logInOrOut}>
             <Icon name="leave" />
           </button>
         )}

@@ -5,6 +5,7 @@ import { ApiError } from "../api/http";
 import { type Query, refresh } from "../api/query";
 import type { Unanswered } from "../api/registry";
 import { askForLogin, memberName } from "../api/session";
+import { duration } from "../format";
 import { go, hrefWith, route, setFilter } from "../route";
 import { pageCommand } from "./command_bar";
 
@@ -98,11 +99,32 @@ export function Problem({ error }: { error: Error }) {
 /** Shows a query's data, or else its error, or else that it is loading. */
 export function Loaded<T>({ query, children }: { query: Query<T>; children: (data: T) => ComponentChildren }) {
   if (query.error) return <Problem error={query.error} />;
-  if (query.data !== undefined) return <>{children(query.data)}</>;
+  if (query.data !== undefined) {
+    return (
+      <>
+        <Age of={query.data} />
+        {children(query.data)}
+      </>
+    );
+  }
   return (
     <p class="more loading" aria-busy="true">
       Loading…
     </p>
+  );
+}
+
+/** An election takes less. */
+const OLD_AFTER_MS = 5000;
+
+/** Marks the answer of a member that has lost touch with the leader. */
+export function Age({ of }: { of: unknown }) {
+  const ageMs = Number((of as { header?: { ageMs?: string } } | undefined)?.header?.ageMs ?? 0);
+  if (ageMs < OLD_AFTER_MS) return null;
+  return (
+    <Warning>
+      This is {duration(ageMs / 1000)} old, because the member has no contact with a quorum. Later failures are missing.
+    </Warning>
   );
 }
 
@@ -128,17 +150,28 @@ export function MissingMembers({ members }: { members: Unanswered[] }) {
 
 const TYPING_PAUSE_MS = 200;
 
-/** A text field for one of the URL's parameters. The key / focuses the field that is not `secondary`. */
-export function Search(props: { param: string; label: string; secondary?: boolean; wide?: boolean }) {
-  const { param, label, secondary, wide } = props;
+interface SearchProps {
+  param: string;
+  label: string;
+  /** The key / focuses the field that is not secondary. */
+  secondary?: boolean;
+  wide?: boolean;
+  /** Outer blanks count. */
+  exact?: boolean;
+}
+
+/** A text field for one of the URL's parameters. */
+export function Search({ param, label, secondary, wide, exact }: SearchProps) {
   const value = route.value.params[param] ?? "";
   const [text, setText] = useState(value);
-  useLayoutEffect(() => setText(value), [value]);
+  const wanted = exact || text === value ? text : text.trim();
+  // biome-ignore lint/correctness/useExhaustiveDependencies: only a new URL replaces the typed text.
+  useLayoutEffect(() => void (wanted === value || setText(value)), [value]);
   useEffect(() => {
-    if (text === value) return;
-    const timer = setTimeout(() => setFilter({ [param]: text }), TYPING_PAUSE_MS);
+    if (wanted === value) return;
+    const timer = setTimeout(() => setFilter({ [param]: wanted }), TYPING_PAUSE_MS);
     return () => clearTimeout(timer);
-  }, [param, text, value]);
+  }, [param, wanted, value]);
   const input = (
     <input
       class={wide ? "in wide" : "in"}

@@ -13,7 +13,7 @@ export interface Column<T> {
   width?: number;
   /**
    * "s" hides the column on phones, "l" on all narrow screens. "n" aligns numbers, and "m" is monospace.
-   * "prose" wraps early, so that long text leaves room for the names.
+   * "when" does not wrap. "prose" wraps early, so that long text leaves room for the names.
    */
   class?: string;
 }
@@ -99,13 +99,24 @@ function PageLink({ param, to, children }: { param: PageParam; to?: string | num
   );
 }
 
+/** Members page only forward, so this remembers where the page before each one begins. */
+const earlierPages = new Map<string, string>();
+
 /** Turns the pages of a list that the member cuts after a row. `next` names that row for the next page. */
 export function Pager({ next, param = "after" }: { next: string | undefined; param?: PageParam }) {
-  const isFirst = !route.value.params[param];
-  if (isFirst && !next) return null;
+  const cursor = route.value.params[param] ?? "";
+  const pageId = (start: string) => JSON.stringify([route.value.page, param, start]);
+  if (next) earlierPages.set(pageId(next), cursor);
+  if (!cursor && !next) return null;
+  const earlier = earlierPages.get(pageId(cursor));
   return (
     <p class="more pages">
-      {!isFirst && <PageLink param={param}>First page</PageLink>}
+      {cursor && <PageLink param={param}>First page</PageLink>}
+      {cursor && earlier !== undefined && (
+        <PageLink param={param} to={earlier}>
+          Previous page
+        </PageLink>
+      )}
       {next && (
         <PageLink param={param} to={next}>
           Next page
