@@ -49,13 +49,15 @@ _TEXTS = """
 return [...document.querySelectorAll(arguments[0])].map((element) => element.innerText ?? element.textContent);
 """
 _INTERCEPT = """
-const [path, loses] = arguments, real = fetch;
-const released = new Promise((resolve) => (window.releaseAnswer = resolve));
+const [path, trouble] = arguments, real = fetch;
+const released = new Promise((resolve) => (window.release = resolve));
 window.fetch = async (url, options) => {
-  const answer = await real(url, options);
-  if (!url.endsWith(path)) return answer;
+  if (!url.endsWith(path)) return real(url, options);
   window.fetch = real;
-  if (loses) throw new TypeError("Failed to fetch");
+  window.isHeld = true;
+  if (trouble === "slow request") await released;
+  const answer = await real(url, options);
+  if (trouble === "lost answer") throw new TypeError("Failed to fetch");
   await released;
   return answer;
 };
@@ -139,13 +141,20 @@ class Console:
     @contextlib.contextmanager
     def slow_answer(self, path):
         """The next call to the path takes effect, and its answer arrives when the block ends."""
-        self.script(_INTERCEPT, path, False)
+        self.script(_INTERCEPT, path, "slow answer")
         yield
-        self.script("releaseAnswer()")
+        self.script("release()")
+
+    @contextlib.contextmanager
+    def slow_request(self, path):
+        """The next call to the path reaches the member when the block ends."""
+        self.script(_INTERCEPT, path, "slow request")
+        yield
+        self.script("release()")
 
     def lose_answer(self, path):
         """The next call to the path takes effect, and its answer never arrives."""
-        self.script(_INTERCEPT, path, True)
+        self.script(_INTERCEPT, path, "lost answer")
 
     def texts(self, selector):
         return self.script(_TEXTS, selector)

@@ -7,7 +7,6 @@ from selenium.webdriver.common.action_chains import ActionChains
 from test_config import report
 
 CRITICAL = "INSTANCE_STATE_CRITICAL"
-EVERYBODY = {"steps": [{"selectors": [{"percent": 100}]}]}
 
 
 def drain(calls, service, id):
@@ -127,11 +126,13 @@ def test_the_counts_of_an_ended_rollout_say_when_they_were_taken(console, calls,
     name = "counted/prod/shop"
     calls.publish(name, {"pool": "5"})
     for client in "abc":
-        watch("config", namespace=name, id=client)
-    calls.publish(name, {"pool": "6"}, rollout=EVERYBODY | {"bakeS": 600, "guard": {"maxRejected": 0}})
+        watch("config", namespace=name, id=client, zone="north")
+    steps = [{"selectors": [{"zones": [zone]}]} for zone in ("north", "south")]
+    calls.publish(name, {"pool": "6"}, rollout={"steps": steps, "guard": {"maxRejected": 0}})
     console.wait(lambda: report(calls, name, "a"), "the first report")
     console.wait(lambda: report(calls, name, "b", rejected=True, reason="too many"), "the rejection")
-    console.open("rollout", namespace=name)
+    console.open("config", namespace=name)
+    console.click("Its rollout")
     console.expect("When the guard decided: 1 of 3", "By its end, 1 of 3 selected clients had applied it")
     console.expect("a, b, c", within=".canaries")
 

@@ -13,7 +13,7 @@ SOURCES = pathlib.Path(__file__).resolve().parents[2] / "server/api/console/web/
 AWKWARD = """it's "$HOME" & `more`"""
 SHOP, BASE, TEST = "acme/prod/shop", "acme/prod/base", "acme/test/shop"
 # These differ between any two clusters, or name the program that has called.
-UNLIKE = re.compile(r"header|.*(Ms|InS|UnixS)|member_?I[dD]|TTL|claimedAuthor")
+UNLIKE = re.compile(r"header|.*(Ms|InS|UnixS)|member_?I[dD]|TTL|authorRemark")
 
 
 def facts_of(value, path=""):
@@ -112,7 +112,7 @@ def change_keys(twins):
     twins.click("Save")
     console.fill("Value", "mine")
     twins.prepare(lambda calls: calls.put("a", "theirs"))
-    twins.click("Replace that change")
+    twins.click("Overwrite any change")
     console.fill("Value", "again")
     twins.prepare(lambda calls: calls.post("/v3/kv/deleterange", key=encode("a")))
     twins.click("Create it again")
@@ -137,6 +137,10 @@ def change_instances(twins):
 
 
 def change_drafts(twins):
+    twins.open("configs")
+    twins.act(
+        "New configuration", {"Configuration": "acme/new/shop", "Key": "k", "Format": "json", "Value": Document("1")}
+    )
     twins.prepare(lambda calls: calls.publish(BASE, {"debug": "on"}))
     parents = {"parents": {"parents": [{"namespace": BASE}]}}
     twins.prepare(lambda calls: calls.publish(SHOP, {"pool": "5", "old": "1"}, parents))

@@ -32,6 +32,19 @@ def test_leaving_an_edited_key_needs_an_answer(console, calls):
     console.wait(lambda: typed(console) == "other", "the other key")
 
 
+def test_staying_leaves_the_browsers_history_whole(console, calls):
+    console.open("services")
+    console.open("leases")
+    edit(console, calls, "stayed/")
+    for _ in range(2):
+        console.driver.back()
+        console.click("Cancel")
+        console.wait(lambda: "stayed" in console.driver.current_url, "the way back")
+    console.fill("Value", "stored")
+    console.driver.back()
+    console.expect("Leases", within="h1")
+
+
 def test_leaving_a_saved_key_needs_none(console, calls):
     edit(console, calls, "saved/")
     console.click("Save")

@@ -13,7 +13,11 @@ def test_a_reviewer_reads_a_changed_draft_again_before_he_can_publish_it(guarded
     console.open("draft", namespace=name)
     console.expect("The draft can be published")
     ann.edit_draft(name, {"pool": "2000"})
-    console.expect("ann has changed the draft", "since you read it", "2000", within=".unread")
+    console.expect("last by ann", "since you read it", "2000", within=".unread")
+    console.click(name)
+    console.expect("History")
+    console.driver.back()
+    console.expect("last by ann", "since you read it", "2000", within=".unread")
     assert "Publish" not in console.texts("button")
 
     console.click("I have read the change")
@@ -27,6 +31,32 @@ def test_a_reviewer_reads_a_changed_draft_again_before_he_can_publish_it(guarded
     console.click("I have read the change")
     console.act("Publish")
     assert root.items(name) == {"pool": "3000"}
+
+
+def test_an_own_edit_does_not_hide_one_that_has_overtaken_it(console, calls):
+    name = "overtaken/prod/shop"
+    calls.edit_draft(name, {"pool": "20"})
+    console.open("draft", namespace=name)
+    console.expect("The draft can be published")
+    with console.slow_request("/v1/config/edit-draft"):
+        console.submit("Add an item", {"Key": "timeout", "Value": "3s"})
+        console.wait(lambda: console.script("return window.isHeld"), "the request")
+        calls.edit_draft(name, {"pool": "2000"})
+    console.expect("2000", "timeout", within=".unread")
+
+
+def test_a_reason_answers_only_a_rejection_that_its_editor_has_seen(console, calls):
+    name = "answered/prod/shop"
+    revision = calls.edit_draft(name, {"pool": "20"})["draft"]["revision"]
+    console.open("draft", namespace=name)
+    console.click("Give a reason")
+    console.fill("Reason", "for the sale")
+    calls.post("/v1/config/reject-draft", namespace=name, reason="an outage", draftRevision=revision)
+    console.click("Give a reason")
+    console.expect("has just turned it down: an outage", within="dialog")
+    assert calls.post("/v1/config/draft", namespace=name)["draft"]["rejection"]
+    console.click("Ask again")
+    console.expect("for the sale")
 
 
 @pytest.mark.parametrize("label", ["Discard", "Start over"])
@@ -68,9 +98,12 @@ def test_two_people_with_one_name_for_their_drafts_are_asked_and_can_drop_an_edi
     ann.publish(name, {"pool": "5"})
     ann.edit_draft(name, {"pool": "20"})
     console = logged_in("bob")
-    console.open("config", namespace=name)
+    console.open("draft", namespace=name)
+    console.expect("pool")
+    console.click(name)
+    console.expect("History")
     console.submit("Add an item", {"Key": "timeout", "Value": "3s"})
-    console.expect("already has 1 edit by ann", within="dialog")
+    console.expect("has changes by ann", within="dialog")
     assert ann.drafted(name) == {"pool": "20"}
     console.click("Add to that draft")
     console.expect("Edited by ann, bob")

@@ -47,8 +47,10 @@ def test_a_busy_key_can_be_replaced_and_deleted_on_purpose(console, calls):
     console.open("keys", prefix="busy/", key="busy/a")
     console.fill("Value", "mine")
     calls.put("busy/a", "2")
-    console.click("Replace that change")
-    console.expect("Version 3")
+    console.expect("Overwrite any change")
+    calls.put("busy/a", "not yet seen")
+    console.click("Overwrite any change")
+    console.expect("Version 4")
     console.click("Delete")
     (box,) = console.texts("dialog .pick")
     console.fill(box, True)
@@ -77,6 +79,21 @@ def test_a_protection_marks_the_free_undo_and_offers_a_draft_for_the_rest(guarde
     assert console.texts(".past button") == ["Roll back", "Open as a draft"]
     console.act("Open as a draft")
     assert root.drafted(name, "from-1") == {"pool": "1"}
+
+
+def test_an_aborted_secret_rolls_out_again_until_a_later_release_comes(console, calls):
+    name = "again/prod/shop"
+    calls.publish(name, {}, {"set": [{"key": "password", "value": "old", "secret": True}]})
+    rollout = {"steps": [{"selectors": [{"percent": 50}]}]}
+    calls.publish(name, {}, {"set": [{"key": "password", "value": "new", "secret": True}]}, rollout=rollout)
+    calls.post("/v1/config/abort-rollout", namespace=name)
+    console.open("rollout", namespace=name)
+    assert "--restore-secrets" in console.act("Roll out again", {"Secrets": "Restore the earlier values"})
+    console.expect("Release 3 is rolling out")
+    calls.post("/v1/config/abort-rollout", namespace=name)
+    console.expect("Roll out again")
+    calls.publish(name, {"hotfix": "1"})
+    console.expect_gone("Roll out again")
 
 
 def test_a_reader_meets_no_refusal_and_leaves_none_in_the_audit_log(guarded, logged_in):

@@ -18,9 +18,16 @@ export const route = new Store(parse());
 /** A page with unsaved text sets this. It returns true to stay, and may call `leave` later. */
 export const routeGuard = new Store<((next: Route, leave: () => void) => boolean) | undefined>(undefined);
 
-addEventListener("hashchange", ({ oldURL, newURL }) => {
-  if (routeGuard.value?.(parse(), () => location.assign(newURL))) history.replaceState(null, "", oldURL);
-  else route.set(parse());
+// Each entry of the browser's history knows its place, so a page that stays can undo a move in either direction.
+let place: number = history.state?.place ?? 0;
+history.replaceState({ place }, "");
+
+addEventListener("hashchange", () => {
+  const steps = (history.state?.place ?? place + 1) - place;
+  history.replaceState({ place: place + steps }, "");
+  if (steps !== 0 && routeGuard.value?.(parse(), () => history.go(steps))) return history.go(-steps);
+  place += steps;
+  route.set(parse());
 });
 
 /** Returns a link to a page. Empty parameters are left out. */
@@ -59,6 +66,6 @@ export function parseCursor(text?: string): object | undefined {
 
 /** Changes a filter and returns to the first page of rows. The browser's history gets no new entry. */
 export function setFilter(changes: Params): void {
-  history.replaceState(null, "", hrefWith({ after: undefined, afterSecond: undefined, ...changes }));
+  history.replaceState(history.state, "", hrefWith({ after: undefined, afterSecond: undefined, ...changes }));
   route.set(parse());
 }

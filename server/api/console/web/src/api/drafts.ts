@@ -2,6 +2,8 @@
 import { Store } from "../store";
 import { AUTHOR, config, type Description, type Draft, ifFound } from "./config";
 import { listEvents } from "./events";
+import { ApiError } from "./http";
+import { identity } from "./rights";
 
 export interface DraftName {
   namespace: string;
@@ -9,25 +11,48 @@ export interface DraftName {
 }
 
 export const readRevisions = new Store(new Map<string, string>());
+/** The revision of each draft after the person's last change. */
+const ownRevisions = new Map<string, string>();
 
-const idOf = ({ namespace, draft }: DraftName) => `${namespace} ${draft}`;
+/** Somebody else can log in to the same tab. */
+export const idOfDraft = ({ namespace, draft }: DraftName) =>
+  JSON.stringify([identity.value?.user, identity.value?.subject, namespace, draft]);
 
-export const readRevisionOf = (name: DraftName) => readRevisions.value.get(idOf(name));
+export const readRevisionOf = (name: DraftName) => readRevisions.value.get(idOfDraft(name));
+
+export const isOwnRevision = (draft: Draft) => ownRevisions.get(idOfDraft(draft)) === draft.revision;
 
 export function markAsRead(name: DraftName, revision: string): void {
-  if (readRevisionOf(name) !== revision) readRevisions.set(new Map(readRevisions.value).set(idOf(name), revision));
+  if (readRevisionOf(name) !== revision) readRevisions.set(new Map(readRevisions.value).set(idOfDraft(name), revision));
 }
+
+/** The next draft with this name is another one. */
+export const forgetDraft = (name: DraftName) => readRevisions.value.delete(idOfDraft(name));
 
 export async function findDraft({ namespace, draft }: DraftName): Promise<Draft | undefined> {
   return (await ifFound(config<Description>("describe", { namespace })))?.drafts.find((each) => each.draft === draft);
 }
 
+const ATTEMPTS = 3;
+
 /** The person knows their own change. So the draft stays read, unless somebody else has changed it before. */
 export async function changeDraft(method: string, request: DraftName & Record<string, unknown>): Promise<string[]> {
-  const before = await findDraft(request);
-  const answer = await config<{ draft: Draft; warnings?: string[] }>(method, { ...request, author: AUTHOR });
-  if (!before || before.revision === readRevisionOf(request)) markAsRead(request, answer.draft.revision);
-  return answer.warnings ?? [];
+  for (let attempt = 1; ; attempt++) {
+    const before = await findDraft(request);
+    // Only a demanded revision proves that nothing has come in between. The other methods always demand one.
+    const adds = method === "edit-draft" && !request.draftRevision;
+    const fields = { ...request, author: AUTHOR, ...(adds && { draftRevision: before?.revision }) };
+    try {
+      const { draft, warnings = [] } = await config<{ draft: Draft; warnings?: string[] }>(method, fields);
+      ownRevisions.set(idOfDraft(request), draft.revision);
+      if (before ? before.revision === readRevisionOf(request) : (draft.editors?.length ?? 0) <= 1)
+        markAsRead(request, draft.revision);
+      return warnings;
+    } catch (error) {
+      const isOvertaken = adds && error instanceof ApiError && error.message.includes("has changed meanwhile");
+      if (!isOvertaken || attempt === ATTEMPTS) throw error;
+    }
+  }
 }
 
 const RECENT_EVENTS = 200;

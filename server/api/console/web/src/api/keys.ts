@@ -153,9 +153,10 @@ async function compareAndSwap(key: Bytes, revision: string, operation: object): 
   throw new ApiError(409, `${problem} Nothing was written.`);
 }
 
-/** An existing key keeps its lease. */
-export function putKey(key: Bytes, value: Bytes, revision: string) {
+/** An existing key keeps its lease. Without a revision, it replaces whatever the key holds. */
+export async function putKey(key: Bytes, value: Bytes, revision?: string): Promise<string> {
   const put = { key: btoa(key), value: btoa(value), ignore_lease: revision !== "0" };
+  if (revision === undefined) return (await call<RangeResponse>("/v3/kv/put", put)).header.revision;
   return compareAndSwap(key, revision, { request_put: put });
 }
 

@@ -8,6 +8,7 @@ const WORDINGS: [RegExp, string][] = [
   [/^invalid auth token/, "The token is not valid, or has ended."],
   [/^bcrypt: password length/, "A password can have 72 bytes at most."],
   [/give it in `ports`/, "Write the address as HOST, HOST:PORT or [IPV6]:PORT."],
+  [/^ports\[\d+\]\.number/, "A port is a number from 1 to 65535."],
   [/this generation of it is over/, "The instance was registered again in the meantime."],
   [/^no leader/, `The member knows no leader. ${NO_QUORUM}`],
   [/^request timed out/, `The call has timed out. ${NO_QUORUM}`],

@@ -149,7 +149,7 @@ export async function finishSignOn(): Promise<{ issuer: SignOn; tokens: Tokens }
   const answer = returnedAnswer();
   const begun: Begun | null = JSON.parse(sessionStorage.getItem(BEGUN) ?? "null");
   sessionStorage.removeItem(BEGUN);
-  history.replaceState(null, "", location.pathname + (begun?.page ?? ""));
+  history.replaceState(history.state, "", location.pathname + (begun?.page ?? ""));
   dispatchEvent(new Event("hashchange"));
 
   const foreign = new Error("This answer belongs to no sign-on of this tab. Sign on again.");

@@ -65,7 +65,8 @@ async function copy(
     return { key, value, format, hidden, literalDots };
   });
   const remove = changed.filter((row) => !row.source).map((row) => row.key);
-  return editDraft({ namespace: target, draft, edit: { set, remove }, seen, note });
+  const comment = `copied from ${source}, release ${from.release}`;
+  return editDraft({ namespace: target, draft, edit: { set, remove }, seen, comment, note });
 }
 
 function CopyAllAction({ source, target, seen }: Pair & { seen: Seen }) {

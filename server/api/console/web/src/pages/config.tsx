@@ -144,10 +144,13 @@ function Changes(request: { namespace: string; from: string; to: string }) {
 }
 
 function History({ description, before }: { description: Description; before?: string }) {
-  const { summary, rollout, demands } = description;
+  const { summary, demands } = description;
   const { namespace, release: current, clients } = summary;
   const request = { namespace, before, limit: HISTORY_ROWS };
   const query = useQuery([request], () => config<{ releases: Release[]; more: boolean }>("history", request));
+  // The member keeps only the last rollout.
+  const loadRollout = () => config<Pick<Description, "rollout">>("rollout", { namespace });
+  const rollout = useQuery([namespace, query.data?.releases[0]?.number], loadRollout, ONCE).data?.rollout;
   return (
     <Loaded query={query}>
       {({ releases, more }) => (

@@ -5,6 +5,7 @@ import { useMay } from "../api/rights";
 import { cairn } from "../command";
 import { Action, type ActionSpec } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
+import type { Field } from "../ui/fields";
 import { State, Warning } from "../ui/parts";
 import { COMMENT, endRollout } from "./config_parts";
 import { emergencyFields } from "./protection";
@@ -28,10 +29,24 @@ const RESTORE = "Restore the earlier values";
 
 const replacesSecret = ({ before, after }: Diff["items"][number]) => before?.secret || after?.secret;
 
+/** Has a field only if the way to the other release can replace a secret. */
+export function secretsField(diff: Diff): Record<string, Field> {
+  const choice = { label: "Secrets", type: ["Keep them if that is safe", KEEP, RESTORE] };
+  return diff.items.some(replacesSecret) || diff.more || diff.parentsChanged ? { choice } : {};
+}
+
+export const secretsFlags = (choice?: string) => ({
+  "keep-secrets": choice === KEEP,
+  "restore-secrets": choice === RESTORE,
+});
+export const secretsRequest = (choice?: string) => ({
+  keepSecrets: choice === KEEP,
+  restoreSecrets: choice === RESTORE || undefined,
+});
+
 async function rollbackDialog({ namespace, to, base }: Rollback): Promise<Partial<ActionSpec>> {
   const [diff, emergency] = await Promise.all([diffOf({ namespace, from: base, to }), emergencyFields(namespace)]);
   const secrets = diff.items.filter(replacesSecret).map((change) => change.key);
-  const choice = { label: "Secrets", type: ["Keep them if that is safe", KEEP, RESTORE] };
   return {
     text: (
       <>
@@ -46,7 +61,7 @@ async function rollbackDialog({ namespace, to, base }: Rollback): Promise<Partia
       </>
     ),
     fields: {
-      ...((secrets.length > 0 || diff.more || diff.parentsChanged) && { choice }),
+      ...secretsField(diff),
       comment: COMMENT,
       abort: endRollout(namespace),
       ...emergency,
@@ -68,14 +83,12 @@ function RollbackAction({ namespace, to, base }: Rollback) {
           base,
           comment,
           "abort-rollout": Boolean(abort),
-          "keep-secrets": choice === KEEP,
-          "restore-secrets": choice === RESTORE,
+          ...secretsFlags(choice),
           emergency,
         })
       }
       run={async ({ comment, abort, choice, emergency }) => {
-        const secrets = { keepSecrets: choice === KEEP, restoreSecrets: choice === RESTORE || undefined };
-        const choices = { comment, abortRollout: Boolean(abort), ...secrets };
+        const choices = { comment, abortRollout: Boolean(abort), ...secretsRequest(choice) };
         const request = { namespace, to, base, ...choices, emergency: emergency || undefined, author: AUTHOR };
         const { release, warnings, unchanged, olderSecrets } = await config<Published>("rollback", request);
         const keep = choice !== RESTORE && olderSecrets.length > 0;

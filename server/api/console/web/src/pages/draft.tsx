@@ -1,19 +1,17 @@
 // One draft: its edits and their differences.
-import { Fragment } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
-import { config, type Description, type Diff, type DraftDetails, diffOf, ifFound, WITHHOLD } from "../api/config";
-import { changeDraft, type DraftName, fateOf, markAsRead, readRevisionOf, readRevisions } from "../api/drafts";
+import { config, type Diff } from "../api/config";
+import { changeDraft, type DraftName, forgetDraft } from "../api/drafts";
 import { useQuery } from "../api/query";
 import { cairn } from "../command";
 import { time } from "../format";
 import { go, href, type Params } from "../route";
-import { useStore } from "../store";
 import { Action } from "../ui/action";
-import { ConfigDiff, changeWord, ItemDiff } from "../ui/diff";
+import { ConfigDiff, changeWord } from "../ui/diff";
 import { Head, Loaded, Section, State, Warning } from "../ui/parts";
-import { type Column, PAGE_ROWS, Table } from "../ui/table";
+import { type Column, Table } from "../ui/table";
 import { configCrumbs, SetItemAction } from "./config_parts";
 import { PublishForm } from "./draft_publish";
+import { type Found, loadDraft, UnreadChange, useReadRevision } from "./draft_reading";
 import { Rebase } from "./draft_rebase";
 import { Review } from "./draft_review";
 import { guardText } from "./guard_text";
@@ -46,6 +44,7 @@ function DraftActions({ revision, ...target }: DraftName & { revision: string })
         command={() => command("discard")}
         run={async () => {
           await config("discard-draft", request);
+          forgetDraft(target);
           go(href("configs"));
           return "The draft is discarded.";
         }}
@@ -72,69 +71,6 @@ function DropAction({ itemKey, seen, ...target }: DraftName & { itemKey: string;
   );
 }
 
-async function loadDraft(target: DraftName) {
-  // The draft's revision is read first, so the differences are at least as new.
-  const details = await ifFound(config<DraftDetails>("draft", { ...target, ...WITHHOLD }));
-  if (!details) return { fate: (await fateOf(target)) ?? "There is no such draft." };
-  // The draft's base can leave the history, and the draft can still be rebased.
-  const [diff, { summary, rollout }] = await Promise.all([
-    ifFound(diffOf(target)),
-    config<Description>("describe", { namespace: target.namespace }),
-  ]);
-  return {
-    found: { details, diff, current: summary.release, rollingOut: summary.rollingOut ? rollout?.target : undefined },
-  };
-}
-
-type Found = NonNullable<Awaited<ReturnType<typeof loadDraft>>["found"]>;
-
-/** Returns the draft as the person has read it: as it was first shown, or after their own or a confirmed change. */
-function useReadDraft(target: DraftName, found?: Found): Found | undefined {
-  const read = useRef<Found | undefined>(undefined);
-  useStore(readRevisions);
-  const revision = found?.details.draft.revision;
-  const isFirst = read.current === undefined;
-  if (found && (isFirst || revision === readRevisionOf(target))) read.current = found;
-  useLayoutEffect(() => void (isFirst && revision && markAsRead(target, revision)));
-  return read.current;
-}
-
-function UnreadChange({ read, found }: { read: Found; found: Found }) {
-  const { draft } = found.details;
-  const itemsOf = ({ diff }: Found) => new Map(diff?.items.map((change) => [change.key, change]));
-  const [earlier, now] = [itemsOf(read), itemsOf(found)];
-  const changes = [...new Set([...now.keys(), ...earlier.keys()])].flatMap((key) => {
-    const [a, b] = [earlier.get(key), now.get(key)];
-    const [before, after] = [a ? a.after : b?.before, b ? b.after : a?.before];
-    return JSON.stringify(before) === JSON.stringify(after) ? [] : { key, before, after };
-  });
-  return (
-    <section class="form well unread">
-      <Warning>
-        {draft.author || "Somebody"} has changed the draft at {time(draft.timeMs)}, after you opened it. Read it again.
-      </Warning>
-      {changes.length > 0 && (
-        <div class="diff">
-          {changes.slice(0, PAGE_ROWS).map(({ key, ...change }) => (
-            <Fragment key={key}>
-              <header>
-                <b class="m cut">{key}</b>
-                <span class="two">since you read it</span>
-              </header>
-              <ItemDiff {...change} />
-            </Fragment>
-          ))}
-        </div>
-      )}
-      <div class="acts">
-        <button type="button" class="btn main" onClick={() => markAsRead(draft, draft.revision)}>
-          I have read the change
-        </button>
-      </div>
-    </section>
-  );
-}
-
 function Changes({ details: { draft, edit, guard }, diff }: Found) {
   return (
     <Section title="What changes">
@@ -154,10 +90,10 @@ function Changes({ details: { draft, edit, guard }, diff }: Found) {
   );
 }
 
-function DraftBody({ found, read, ...target }: DraftName & { found: Found; read: Found }) {
+function DraftBody({ found, read, ...target }: DraftName & { found: Found; read: string }) {
   const { details, diff, current, rollingOut } = found;
   const info = details.draft;
-  const isRead = read.details.draft.revision === info.revision;
+  const isRead = read === info.revision;
   const seen = { release: current, draftRevision: info.revision };
   const columns: Column<Diff["items"][number]>[] = [
     { head: "Key", class: "m", cell: (change) => change.key },
@@ -185,12 +121,12 @@ function DraftBody({ found, read, ...target }: DraftName & { found: Found; read:
             empty={diff ? "The draft changes no item." : "Rebase the draft to see its edits."}
           />
         </Section>
-        <Review info={info} revision={read.details.draft.revision} />
+        <Review info={info} revision={read} />
       </div>
       <div class="sections">
         <Changes {...found} />
         {!isRead ? (
-          <UnreadChange read={read} found={found} />
+          <UnreadChange found={found} />
         ) : info.base === current ? (
           !info.rejection && <PublishForm {...target} details={details} current={current} rollingOut={rollingOut} />
         ) : (
@@ -205,7 +141,7 @@ function OneDraft(target: DraftName) {
   const { namespace, draft } = target;
   const query = useQuery([target], () => loadDraft(target));
   const found = query.data?.found;
-  const read = useReadDraft(target, found);
+  const read = useReadRevision(target, found);
   const info = found?.details.draft;
   const lead = info && (
     <>
@@ -216,7 +152,7 @@ function OneDraft(target: DraftName) {
       <span>
         Edited by {info.editors?.join(", ") || info.author || "an unnamed author"} at {time(info.timeMs)}
       </span>
-      {info.revision !== read?.details.draft.revision && <State tone="warning">Changed since you opened it</State>}
+      {info.revision !== read && <State tone="warning">Changed since you opened it</State>}
     </>
   );
   return (
@@ -227,7 +163,7 @@ function OneDraft(target: DraftName) {
         lead={lead}
         command={cairn("config diff", [namespace], { draft })}
       >
-        {found && read && <DraftActions {...target} revision={read.details.draft.revision} />}
+        {found && read && <DraftActions {...target} revision={read} />}
       </Head>
       <Loaded query={query}>
         {({ fate }) =>

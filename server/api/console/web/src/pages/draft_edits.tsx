@@ -11,10 +11,10 @@ import {
   type Seen,
   WITHHOLD,
 } from "../api/config";
-import { changeDraft, findDraft, readRevisionOf } from "../api/drafts";
+import { changeDraft, findDraft, isOwnRevision } from "../api/drafts";
 import { ApiError } from "../api/http";
 import { identity } from "../api/rights";
-import { plural, time } from "../format";
+import { time } from "../format";
 import { go, href } from "../route";
 import { Conflict, type Outcome } from "../ui/action";
 import { ItemDiff } from "../ui/diff";
@@ -24,6 +24,8 @@ interface DraftEdit {
   draft: string;
   edit: object;
   seen: Seen;
+  /** It becomes the draft's reason. */
+  comment?: string;
   /** Follows the message. */
   note?: string;
 }
@@ -33,11 +35,11 @@ const isConflict = (error: unknown): error is ApiError => error instanceof ApiEr
 /** Two people easily choose one name. Their edits would merge, and a review would then need a third person. */
 async function askBeforeJoining(request: DraftEdit): Promise<void> {
   const found = request.seen.draftRevision ? undefined : await findDraft(request);
-  if (!found?.edits || found.revision === readRevisionOf(request)) return;
+  if (!found || isOwnRevision(found)) return;
   if (found.editors?.length && found.editors.every((editor) => editor === identity.value?.user)) return;
   const editors = found.editors?.join(", ") || found.author || "somebody";
   throw new Conflict(
-    `The draft “${found.draft}” already has ${plural(found.edits, "edit")} by ${editors}, which would be released with yours. Choose another name for a draft of your own.`,
+    `The draft “${found.draft}” has changes by ${editors}, which would be released with yours. As its editor, you could never review it. Choose another name for a draft of your own.`,
     { ...request.seen, draftRevision: "0" },
     undefined,
     "Add to that draft",

@@ -8,7 +8,7 @@ import {
   type StoredGuard,
   WITHHOLD,
 } from "../api/config";
-import { type DraftName, fateOf, findDraft } from "../api/drafts";
+import { type DraftName, fateOf, findDraft, forgetDraft } from "../api/drafts";
 import { ApiError } from "../api/http";
 import { ONCE, useQuery } from "../api/query";
 import { useMay } from "../api/rights";
@@ -41,6 +41,7 @@ async function publish(target: DraftName, revision: string, request: object): Pr
     draftRevision: revision,
     author: AUTHOR,
   });
+  forgetDraft(target);
   go(href(rollout ? "rollout" : "config", { namespace: target.namespace }));
   if (unchanged) return "The draft changes nothing.";
   return `Release ${release.number} is ${rollout ? "rolling out" : "published"}.`;

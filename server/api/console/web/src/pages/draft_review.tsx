@@ -1,10 +1,27 @@
 // The words of a review: why the editors want a draft, and why a reviewer has turned it down.
-import type { Draft } from "../api/config";
-import { changeDraft } from "../api/drafts";
+import type { Draft, Seen } from "../api/config";
+import { changeDraft, fateOf, findDraft } from "../api/drafts";
 import { cairn } from "../command";
 import { time } from "../format";
-import { Action } from "../ui/action";
+import { Action, Conflict } from "../ui/action";
 import { Section, Warning } from "../ui/parts";
+
+/** A new reason replaces the old one and answers a rejection, so the person must have seen both. */
+async function giveReason(shown: Draft, comment: string, accepted?: Seen): Promise<string> {
+  const { namespace, draft } = shown;
+  const now = await findDraft(shown);
+  if (!now) throw new Error((await fateOf(shown)) ?? "The draft is gone.");
+  if (now.revision !== accepted?.draftRevision) {
+    const seen = { release: now.base, draftRevision: now.revision };
+    if (now.rejection && now.rejection.timeMs !== shown.rejection?.timeMs) {
+      const { author, reason } = now.rejection;
+      throw new Conflict(`${author || "A reviewer"} has just turned it down: ${reason}`, seen, undefined, "Ask again");
+    }
+    if (now.comment !== shown.comment) throw new Conflict(`Somebody has just given this reason: ${now.comment}`, seen);
+  }
+  await changeDraft("edit-draft", { namespace, draft, edit: {}, comment, draftRevision: now.revision });
+  return "The draft has its reason.";
+}
 
 /** `revision` is the one that the person has read. */
 export function Review({ info, revision }: { info: Draft; revision: string }) {
@@ -18,10 +35,7 @@ export function Review({ info, revision }: { info: Draft; revision: string }) {
         title={`Why should the draft “${draft}” be released?`}
         fields={{ comment: { label: "Reason", type: "lines", initial: comment, required: true } }}
         command={(values) => cairn("config draft comment", [namespace, draft], values)}
-        run={async (values) => {
-          await changeDraft("edit-draft", { namespace, draft, edit: {}, comment: values.comment });
-          return "The draft has its reason.";
-        }}
+        run={(values, accepted) => giveReason(info, values.comment, accepted)}
       />
       {!rejection && (
         <Action

@@ -35,7 +35,7 @@ function TimeOfEvent(event: JournalEvent) {
 const COLUMNS: Column<JournalEvent>[] = [
   { head: `Time (${ZONE})`, class: "when", cell: (row) => <TimeOfEvent {...row} /> },
   { head: "Type", class: "s", width: 170, cell: (row) => <State tone={toneOfEvent(row)}>{row.type}</State> },
-  { head: "Event", class: "prose", cell: (row) => row.text },
+  { head: "Event", class: "rest", cell: (row) => row.text },
 ];
 
 function linkOfTrouble({ kind, name, namespace, service }: Trouble): string {

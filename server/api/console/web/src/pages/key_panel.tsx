@@ -1,6 +1,6 @@
 // One key: its value, which is saved by compare-and-swap, and its history.
 import { Fragment } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { deleteKey, type KeyValue, keyHistory, putKey, readKey } from "../api/keys";
 import { ONCE, useQuery } from "../api/query";
 import { useMay } from "../api/rights";
@@ -61,8 +61,9 @@ function History({ kv }: { kv: KeyValue }) {
   );
 }
 
-/** Returns the command of a write that demands a revision, of which 0 means a missing key. */
-export function guardedCommand(key: Bytes, revision: string, operation: string): string {
+/** Returns the command of a write that demands a revision, of which 0 means a missing key, or else none. */
+export function guardedCommand(key: Bytes, revision: string | undefined, operation: string): string {
+  if (revision === undefined) return cairn("txn", [`then ${operation}`]);
   const condition = revision === "0" ? `missing(${txnWord(key)})` : `mod(${txnWord(key)}) = ${revision}`;
   return cairn("txn", [`if ${condition}`, `then ${operation}`]);
 }
@@ -75,9 +76,7 @@ function DeleteAction({ kv: { key, revision }, onDeleted }: { kv: KeyValue; onDe
       title={`Delete ${escaped(key)}?`}
       fields={{ always: { label: `Also if it has changed since revision ${revision}`, type: "checkbox" } }}
       confirm={escaped(key)}
-      command={({ always }) =>
-        always ? cairn("txn", [`then del ${txnWord(key)}`]) : guardedCommand(key, revision, `del ${txnWord(key)}`)
-      }
+      command={({ always }) => guardedCommand(key, always ? undefined : revision, `del ${txnWord(key)}`)}
       run={async ({ always }) => {
         await deleteKey(key, always ? undefined : revision);
         onDeleted();
@@ -106,7 +105,7 @@ function Editor({ kv, base, edit, setEdit, onSaved }: EditorProps) {
   const valueWord = useMemo(() => txnWord(value), [value]);
   const mayWrite = useMay()({ keys: "write", key });
   const binaryHint = isText ? "" : " The value is not text, so bytes appear as \\xHH and a backslash as \\\\.";
-  const save = (label: string, revision: string, look?: string) => (
+  const save = (label: string, revision: string | undefined, look?: string) => (
     <Action
       label={label}
       needs={[{ keys: "write", key }]}
@@ -122,6 +121,8 @@ function Editor({ kv, base, edit, setEdit, onSaved }: EditorProps) {
       }}
     />
   );
+  // The person has typed the stored value again, or the answer to their save was lost.
+  useLayoutEffect(() => void (edit && value === kv?.value && setEdit()));
   const hasChanged = kv && kv.revision !== base.revision;
   return (
     <>
@@ -142,7 +143,7 @@ function Editor({ kv, base, edit, setEdit, onSaved }: EditorProps) {
       {!kv && <Warning>The key was deleted while you were editing, or its lease has ended.</Warning>}
       <div class="acts">
         {kv ? save("Save", base.revision, "main") : save("Create it again", "0", "main")}
-        {hasChanged && save("Replace that change", kv.revision, "end")}
+        {hasChanged && save("Overwrite any change", undefined, "end")}
         {edit && (
           <button type="button" class="btn" onClick={() => setEdit()}>
             Discard my edit

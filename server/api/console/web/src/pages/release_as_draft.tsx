@@ -24,6 +24,10 @@ async function openAsDraft(namespace: string, number: string, draft: string) {
     parents: parentsText(parents) === parentsText(now.details.parents) ? undefined : { parents },
     schema: schema === now.details.schema ? undefined : schema,
   };
+  if (!changed.length && !edit.parents && edit.schema === undefined)
+    throw new Error(
+      secrets.length ? `Only secrets differ, so set them anew: ${secrets.join(", ")}.` : "Nothing differs.",
+    );
   const note = secrets.length ? ` These secrets stay as they are now: ${secrets.join(", ")}.` : "";
   return editDraft({ namespace, draft, edit, seen: { release: now.release }, note });
 }
@@ -35,7 +39,7 @@ export function OpenAsDraftAction({ namespace, number, look }: { namespace: stri
       look={look}
       needs={[{ config: "draft", namespace }]}
       title={`Open release ${number} as a draft`}
-      text="Clients see nothing of it until the draft is published. Secrets stay as they are now."
+      text="The draft gets the release's whole content, so it also takes back later releases. You can drop single edits before you publish it. Secrets stay as they are now."
       fields={{ draft: { ...DRAFT, initial: `from-${number}` } }}
       command={({ draft }) => cairn("config rollback", [namespace, number], { draft })}
       run={({ draft }) => openAsDraft(namespace, number, draft)}

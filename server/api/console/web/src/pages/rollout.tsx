@@ -1,5 +1,5 @@
 // The running or last rollout of a configuration, with live counts.
-import { AUTHOR, config, type Description, diffOf, type Release, type Rollout, releaseOf } from "../api/config";
+import { AUTHOR, config, diffOf, type Rollout, releaseOf } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
 import { cairn } from "../command";
 import { count, duration, lastWord, plural, time } from "../format";
@@ -9,11 +9,10 @@ import { ConfigDiff } from "../ui/diff";
 import { Bar, Head, Loaded, Section, State, type Tone, Warning } from "../ui/parts";
 import { ClientList, RestartWarning } from "./config_client_list";
 import { RevealReasons, reasonText } from "./config_clients";
-import { COMMENT, configCrumbs } from "./config_parts";
+import { configCrumbs } from "./config_parts";
 import { emergencyFields } from "./protection";
-import { OpenAsDraftAction } from "./release_as_draft";
+import { AfterAbortActions } from "./rollout_again";
 import { Metrics, metricRule } from "./rollout_metrics";
-import { planFields, planOf, rolloutCommand } from "./rollout_plan";
 import { formatStep } from "./rollout_steps";
 
 /** The differences between larger releases load only on their own page. */
@@ -226,39 +225,6 @@ function RolloutActions({ namespace, rollout }: { namespace: string; rollout: Ro
   );
 }
 
-function AfterAbortActions({ namespace, rollout: { base, target, plan } }: { namespace: string; rollout: Rollout }) {
-  return (
-    <>
-      <OpenAsDraftAction namespace={namespace} number={target} />
-      <Action
-        label="Roll out again"
-        needs={[
-          { config: "publish", namespace },
-          { config: "rollout", namespace },
-        ]}
-        title={`Roll out release ${target} again`}
-        text="A new release gets its content. The guard keeps the other rules of the aborted rollout."
-        prepare={async () => {
-          const { summary } = await config<Description>("describe", { namespace });
-          if (summary.release === base) return {};
-          throw new Error(
-            `Release ${summary.release} has come since, and would be undone. Open it as a draft instead.`,
-          );
-        }}
-        fields={{ ...planFields(plan), comment: COMMENT }}
-        command={({ comment, ...values }) =>
-          rolloutCommand([namespace], planOf(values, plan), { to: target, base, comment })
-        }
-        run={async ({ comment, ...values }) => {
-          const request = { namespace, to: target, base, comment, rollout: planOf(values, plan), author: AUTHOR };
-          const { release, warnings } = await config<{ release: Release; warnings: string[] }>("rollback", request);
-          return { message: `Release ${release.number} is rolling out.`, warnings };
-        }}
-      />
-    </>
-  );
-}
-
 const WAITS: Record<string, string> = {
   ROLLOUT_WAIT_NO_CLIENT: "waits for a client that the step selects",
   ROLLOUT_WAIT_NOT_APPLIED: "waits for clients to apply the release",
@@ -350,7 +316,7 @@ export function RolloutPage({ params: { namespace = "", reasons } }: { params: P
               {rollout.state === "ROLLOUT_STATE_ABORTED" && rollout.movedBy === "guard" && (
                 <Warning>
                   Clients have the earlier release again; restart those that are down. Open release {rollout.target} as
-                  a draft to correct it. If the cause lay elsewhere, roll it out again.
+                  a draft to correct it. If the cause lay elsewhere, roll it out again as it is.
                 </Warning>
               )}
               <Metrics rollout={rollout} />

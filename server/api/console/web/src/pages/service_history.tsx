@@ -173,7 +173,7 @@ export function HistoryPage({ params }: { params: Params }) {
       <section class="sec">
         <div class="filter">
           <Search param="id" label="Instance id" />
-          <Search param="address" label="Host name or IP address" secondary />
+          <Search param="address" label="Host name or IP address" secondary wide />
           <Choice param="since" choices={{ "1h": "1 hour", "12h": "12 hours", "7d": "7 days", "": "All" }} />
         </div>
         <Loaded query={query}>

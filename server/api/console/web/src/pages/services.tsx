@@ -86,7 +86,7 @@ export function RegisterAction({ namespace = "default", service }: Partial<Servi
       run={async ({ address, tags, ...names }) => {
         const { host, port } = splitAddress(address);
         const ports = port ? [{ number: Number(port) }] : [];
-        const instances = [{ ...names, address: host, ports, tags: tagsOf(tags) }];
+        const instances = [{ ...names, address: host, ports, tags: tagsOf(tags), weight: 1 }];
         // With ifUnchanged, a mistyped id cannot replace another instance.
         const { results } = await registry<{ results: { code: number; error: string }[] }>("register", {
           instances,

@@ -13,7 +13,8 @@ export interface Column<T> {
   width?: number;
   /**
    * "s" hides the column on phones, "l" on all narrow screens. "n" aligns numbers, and "m" is monospace.
-   * "when" does not wrap. "prose" wraps early, so that long text leaves room for the names.
+   * "when" does not wrap. "prose" wraps early, so that long text leaves room for the names. "rest" takes
+   * all room that is left.
    */
   class?: string;
 }
