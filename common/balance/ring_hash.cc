@@ -76,13 +76,24 @@ void RingHash::BuildIndex() {
   first_.assign(size_t{1} << bits, static_cast<uint32_t>(points_.size()));
   for (size_t i = points_.size(); i-- > 0;) first_[points_[i].place >> shift_] = static_cast<uint32_t>(i);
   for (size_t i = first_.size() - 1; i-- > 0;) first_[i] = std::min(first_[i], first_[i + 1]);
+  if (points_.empty()) return;
+  for (size_t bits_of_place = 0; bits_of_place < first_.size(); ++bits_of_place) {
+    const size_t next = first_[bits_of_place];
+    if (next == points_.size() || points_[next].place >> shift_ != bits_of_place)
+      first_[bits_of_place] = kSettled | static_cast<uint32_t>(CandidateAt(next));
+  }
+}
+
+size_t RingHash::CandidateAt(size_t point) const {
+  return owners_[points_[point < points_.size() ? point : 0].owner].index;
 }
 
 size_t RingHash::Draw(const PickContext& context) {
   const uint64_t place = context.hash.has_value() ? *context.hash : random().Next();
   size_t i = first_[place >> shift_];
+  if ((i & kSettled) != 0) return i - kSettled;
   while (i < points_.size() && points_[i].place < place) ++i;
-  return owners_[points_[i < points_.size() ? i : 0].owner].index;
+  return CandidateAt(i);
 }
 
 }  // namespace cairn::balance

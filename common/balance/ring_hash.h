@@ -49,6 +49,11 @@ class RingHash final : public Picker {
   // Keeps the points of those who are still there, and adds the missing ones.
   void Take(std::vector<Owner> owners);
   void BuildIndex();
+  size_t CandidateAt(size_t point) const;
+
+  // Marks an entry of first_ whose leading bits no point has. It holds the candidate itself, which saves a
+  // large ring a miss of the cache.
+  static constexpr uint32_t kSettled = 1U << 31;
 
   const uint32_t points_of_heaviest_;
   std::vector<Owner> owners_;    // ordered by id

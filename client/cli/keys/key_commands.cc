@@ -228,7 +228,7 @@ int Ls(Session& session, const LsArguments& arguments) {
   request.set_keys_only(true);
 
   // All pages show one revision.
-  constexpr int64_t kPage = 50'000;
+  constexpr int64_t kPage = 20'000;
   // The JSON is printed only when it is complete, because a later page may fail.
   std::stringstream document;
   std::optional<JsonPrinter> json;
