@@ -48,7 +48,7 @@ def test_two_distant_lines_of_a_long_file_stay_two_lines(console, calls):
     name, middle = "long/prod/shop", "".join(f"line {number % 3000}\n" for number in range(20_000))
     calls.post("/v1/config/publish", namespace=name, edit={"set": [{"key": "file", "value": f"a\n{middle}z"}]})
     calls.post("/v1/config/edit-draft", namespace=name, edit={"set": [{"key": "file", "value": f"A\n{middle}line 7"}]})
-    console.open("config", namespace=name, tab="draft")
+    console.open("draft", namespace=name)
     console.expect("What changes", "line 7")
     assert (console.texts(".diff .del"), console.texts(".diff .add")) == (["a", "z"], ["A", "line 7"])
 
@@ -201,7 +201,7 @@ def test_a_rollout_with_a_clock_is_paused_and_shows_its_canaries_and_unhealthy_i
     console.expect(HTML, within=".finds")
     assert console.texts(".legend dd") == ["1", "1", "0", "0", "0", "1"]
     assert report(calls, name, "a", rejected=True)
-    console.expect("is aborted", "roll out release 2 again")
+    console.expect("is aborted", "roll it out again")
     console.check_clean()
 
 

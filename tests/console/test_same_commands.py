@@ -1,12 +1,13 @@
 """Takes each action on one cluster, runs its command in bash on a twin, and compares the two."""
 
+import contextlib
 import pathlib
 import re
 
 import pytest
 from browser import MEMBER_FLAGS, Console, Document
 from calls import Calls, encode
-from harness import find_build_directory, find_server
+from harness import find_build_directory, find_server, wait_until
 from harness.auth import password_of, secured
 
 SOURCES = pathlib.Path(__file__).resolve().parents[2] / "server/api/console/web/src/pages"
@@ -14,6 +15,9 @@ AWKWARD = """it's "$HOME" & `more`"""
 SHOP, BASE, TEST = "acme/prod/shop", "acme/prod/base", "acme/test/shop"
 # These differ between any two clusters, or name the program that has called.
 UNLIKE = re.compile(r"header|.*(Ms|InS|UnixS)|member_?I[dD]|TTL|authorRemark")
+# Leaders also write by themselves, so each cluster has its own revisions. Tokens have random ids.
+OWN_NUMBER = re.compile(r".*([rR]evision|/generation|/rollout/id|/tokens/\d+/id)")
+NAMED_NUMBER = re.compile(r"(--draft-revision |--generation |--id |\) = |token remove \w+ )(\d+\b|[0-9a-f]{16})")
 
 
 def facts_of(value, path=""):
@@ -35,7 +39,7 @@ def state_of(calls):
     }
     for user in state["users"]["users"]:
         tokens = calls.post("/cairn.v1.Access/ListTokens", user=user["name"])["tokens"]
-        state[f"tokens of {user['name']}"] = [(each["remark"], each["expiresUnixS"] == "0") for each in tokens]
+        user["tokens"] = [token | {"expires": token["expiresUnixS"] != "0"} for token in tokens]
     for name in (each["namespace"] for each in calls.post("/v1/config/list")["configs"]):
         state[name] = calls.post("/v1/config/describe", namespace=name)
         state[name]["items"] = calls.post("/v1/config/get", namespace=name)
@@ -44,16 +48,27 @@ def state_of(calls):
     return facts_of(state)
 
 
+def meaning_of(state):
+    return {(path, value) for path, value in state if not OWN_NUMBER.fullmatch(path)}
+
+
 class Twins:
     def __init__(self, console, clusters):
         self.console, self.labels = console, set()
         self.calls = [Calls(cluster.endpoints[0]).log_in("root") for cluster in clusters]
-        self.state = state_of(self.calls[0])
+        self.differences()
+
+    def differences(self):
+        """Also notes the first cluster's state, and which numbers of the twin stand for its own."""
+        own, twin = map(state_of, self.calls)
+        self.state, theirs = meaning_of(own), dict(twin)
+        self.numbers = {value: theirs.get(path) for path, value in own if OWN_NUMBER.fullmatch(path)}
+        return sorted(map(str, self.state ^ meaning_of(twin)))
 
     def prepare(self, change):
         for calls in self.calls:
             change(calls)
-        self.state = state_of(self.calls[0])
+        self.differences()
 
     def run(self, command, typed=""):
         """A person at a terminal would answer the command's questions."""
@@ -67,9 +82,12 @@ class Twins:
 
     def compare(self, label, command, typed=""):
         self.labels.add(label)
-        self.run(command, typed)
-        earlier, self.state = self.state, state_of(self.calls[0])
-        assert not (unlike := self.state ^ state_of(self.calls[1])), f"{command}: {sorted(map(str, unlike))}"
+        self.run(NAMED_NUMBER.sub(lambda found: found[1] + self.numbers[found[2]], command), typed)
+        earlier = self.state
+        # Each leader takes its first look at a rollout in its own time.
+        with contextlib.suppress(TimeoutError):
+            wait_until(lambda: not self.differences(), 20, "equal states")
+        assert not self.differences(), command
         return self.state != earlier
 
     def act(self, label, fields=None, typed="", **options):
@@ -83,7 +101,7 @@ class Twins:
         self.console.expect(button.get_attribute("data-cli"), within=".cli")
         command = self.console.command()
         self.console.click(label)
-        self.console.wait(lambda: state_of(self.calls[0]) != self.state, f"the effect of {label}")
+        self.console.wait(lambda: meaning_of(state_of(self.calls[0])) != self.state, f"the effect of {label}")
         self.compare(label, command)
 
     def open(self, page, *texts, **parameters):
@@ -221,8 +239,8 @@ def change_access(twins):
     console.expect("Copy the token now", within="dialog")
     console.click("Close")
     assert twins.compare("New token", command)
-    own, twin = (calls.post("/cairn.v1.Access/ListTokens", user="ann")["tokens"][0]["id"] for calls in twins.calls)
-    assert twins.compare("Remove", console.act("Remove", confirm=own).replace(own, twin))
+    (token,) = twins.calls[0].post("/cairn.v1.Access/ListTokens", user="ann")["tokens"]
+    twins.act("Remove", confirm=token["id"])
     twins.act("Delete", confirm="ann")
     twins.open("access", role="team")
     twins.act("Delete", confirm="team")

@@ -579,10 +579,7 @@ def test_a_release_is_in_the_cache_file_before_it_is_reported(one, commands, tmp
         publish(one.caller(), "acme/prod/stored", {"key": "value-1"})
         drivers("follow", namespace="acme/prod/stored")
         publish(one.caller(), "acme/prod/stored", {"key": "value-2"})
-        deadline = time.monotonic() + PATIENCE
-        while not have_reported(2):
-            assert time.monotonic() < deadline
-            time.sleep(0.02)
+        wait_until(lambda: have_reported(2), PATIENCE, "the reports", every=0.02)
     finally:
         drivers.kill()
 

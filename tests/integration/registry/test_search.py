@@ -178,12 +178,15 @@ def test_a_search_and_the_list_of_leases_need_rights(server):
 
 def test_a_search_by_port_finds_each_port_of_an_instance(registry):
     ports = {"one": [80], "two": [81, 82]}
-    register(registry, *(instance("ported", name, ports=[{"number": n} for n in own]) for name, own in ports.items()))
+    register(
+        registry,
+        *(instance("ported", name, ports=[{"name": f"p{n}", "number": n} for n in own]) for name, own in ports.items()),
+    )
     for port, names in ((80, ["one"]), (82, ["two"]), (83, []), (0, ["one", "two"])):
         assert [each.id for each in registry.ListInstances(service="ported", port=port).instances] == names
 
 
 def test_a_new_registration_replaces_nothing(cairn, registry):
     cairn("service", "register", "fresh", "10.0.0.1:80", "--id=a", "--new")
-    assert "exists already" in cairn("service", "register", "fresh", "10.0.0.2:80", "--id=a", "--new", code=1).stderr
+    assert "exists already" in cairn("service", "register", "fresh", "10.0.0.2:80", "--id=a", "--new", code=1)
     assert [each.address for each in registry.Discover(service="fresh").instances] == ["10.0.0.1"]

@@ -26,7 +26,7 @@ interface Edit {
 function History({ kv }: { kv: KeyValue }) {
   const [limit, setLimit] = useState(HISTORY_STEP);
   const query = useQuery(
-    [kv.revision, limit],
+    [kv.revision, kv.version, limit],
     async () => {
       // One more version gives the oldest entry something to be compared with.
       const { versions, end } = await keyHistory(kv, limit + 1);
