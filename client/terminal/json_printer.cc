@@ -23,7 +23,8 @@ void JsonPrinter::Tree(std::string_view name, const Json& value) {
 // It comes after an element, so the new writer must put a comma before the next one.
 void JsonPrinter::Flush() {
   out_ << ShownJson(writer_->text());
-  writer_.emplace().Raw("");
+  writer_ = std::make_unique<JsonWriter>();
+  writer_->Raw("");
 }
 
 }  // namespace cairn::client

@@ -6,7 +6,7 @@
 #ifndef CAIRN_CLIENT_TERMINAL_JSON_PRINTER_H_
 #define CAIRN_CLIENT_TERMINAL_JSON_PRINTER_H_
 
-#include <optional>
+#include <memory>
 #include <ostream>
 #include <string_view>
 
@@ -23,7 +23,7 @@ class JsonPrinter {
   JsonPrinter(const JsonPrinter&) = delete;
   JsonPrinter& operator=(const JsonPrinter&) = delete;
 
-  JsonWriter* operator->() { return &*writer_; }
+  JsonWriter* operator->() { return writer_.get(); }
 
   // Writes the value as BytesToJson does.
   void Bytes(std::string_view bytes);
@@ -49,7 +49,7 @@ class JsonPrinter {
   void Flush();
 
   std::ostream& out_;
-  std::optional<JsonWriter> writer_{std::in_place};
+  std::unique_ptr<JsonWriter> writer_ = std::make_unique<JsonWriter>();
 };
 
 }  // namespace cairn::client

@@ -7,13 +7,18 @@ set(pytest ${time_limit} 1200 /usr/bin/python3 -m pytest -q -p no:cacheprovider)
 set(large ${CMAKE_CURRENT_SOURCE_DIR}/test_large_cluster.py)
 set(sign_on ${CMAKE_CURRENT_SOURCE_DIR}/test_sign_on.py)
 set(prometheus ${CMAKE_CURRENT_SOURCE_DIR}/test_real_prometheus.py)
-# The files share one browser and their clusters, so they are one test.
-add_test(NAME console_pages COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR} --ignore ${large} --ignore ${sign_on}
-         --ignore ${prometheus})
+set(actions messages same_commands setups typed_text unseen_changes ways_on)
+list(TRANSFORM actions REPLACE "(.+)" "${CMAKE_CURRENT_SOURCE_DIR}/test_\\1.py")
+set(ignored ${large} ${sign_on} ${prometheus} ${actions})
+list(TRANSFORM ignored PREPEND --ignore=)
+# The files of one test share a browser and their clusters.
+add_test(NAME console_pages COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR} ${ignored})
+add_test(NAME console_actions COMMAND ${pytest} ${actions})
 add_test(NAME console_real_prometheus COMMAND ${pytest} ${prometheus})
 add_test(NAME console_sign_on COMMAND ${pytest} ${sign_on})
 add_test(NAME console_large COMMAND ${pytest} ${large})
-set_tests_properties(console_pages console_large console_sign_on console_real_prometheus PROPERTIES LABELS console COST 300
+set_tests_properties(console_pages console_actions console_large console_sign_on console_real_prometheus
+  PROPERTIES LABELS console COST 300
   ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 set_property(TEST console_large APPEND PROPERTY LABELS long)
 set_property(TEST console_sign_on console_real_prometheus APPEND PROPERTY LABELS packages)

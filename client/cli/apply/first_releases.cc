@@ -56,7 +56,7 @@ class FirstPublisher {
     if (absl::IsFailedPrecondition(answer.status()) || RefusedPart(answer.status()) == kProtectionPart)
       return absl::CancelledError();
     step->release = answer.ok() ? answer->release().number() : 0;
-    if (answer.ok() || (absl::IsAborted(answer.status()) && HasComeMeanwhile(*step))) {
+    if (answer.ok() || (absl::IsAborted(answer.status()) && HasComeMeanwhile(session_, *step))) {
       step->outcome = Step::Outcome::kDone;
       return absl::OkStatus();
     }
@@ -66,13 +66,6 @@ class FirstPublisher {
   }
 
  private:
-  // Two pipelines with one folder each win some namespaces. If a loss ended a run, neither would finish.
-  bool HasComeMeanwhile(const Step& step) {
-    ConfigClient config(session_.client());
-    const absl::StatusOr<Release> current = FetchRelease(config, step.name, 0);
-    return current.ok() && current->details.number() != 0 && IsSame(current->content, step.declared->content);
-  }
-
   void Reserve(size_t bytes) {
     std::unique_lock lock(mutex_);
     released_.wait(lock,
@@ -104,6 +97,12 @@ bool IsPlainFirstRelease(const Step& step) {
          !step.state->exists && step.rollout == nullptr &&
          !step.name.ends_with(std::string("/") + formats::kSharedApplication) &&
          !NeedsParts(EditOf(step.diff, step.declared->content));
+}
+
+bool HasComeMeanwhile(Session& session, const Step& step) {
+  ConfigClient config(session.client());
+  const absl::StatusOr<Release> current = FetchRelease(config, step.name, 0);
+  return current.ok() && current->details.number() != 0 && IsSame(current->content, step.declared->content);
 }
 
 absl::Status PublishFirstReleases(Session& session, const RunOptions& options, std::span<Step* const> steps,

@@ -15,6 +15,10 @@ namespace cairn::client::apply {
 // True if the step creates a namespace in one call, and the order matters only for its relatives.
 bool IsPlainFirstRelease(const Step& step);
 
+// True if another pipeline has created the namespace with the step's content. Two pipelines with one folder
+// each win some namespaces. If a loss ended a run, neither might finish.
+bool HasComeMeanwhile(Session& session, const Step& step);
+
 // `steps` are such steps, in the plan's order. A step gets the outcome kDone or kFailed, or else stays
 // planned for the caller: it waits for one of the `unfinished` namespaces, needs a rollout, or comes after a
 // failure. Returns an error if any step has failed.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/cli/apply/first_releases.h"
 #include "client/cli/apply/plan_run.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/large_edits.h"
@@ -173,6 +174,8 @@ class PlanChecker {
     if (NeedsParts(edit)) alone.lock();
     const absl::StatusOr<v1::PublishResponse> answer =
         PublishStep(session_, step, options_, edit, /*dry_run=*/true);
+    if (absl::IsAborted(answer.status()) && IsPlainFirstRelease(*step) && HasComeMeanwhile(session_, *step))
+      return absl::OkStatus();
     const std::string message(answer.status().message());
     // A caller without a login does not learn its rights, and is told that it lacks a login.
     const bool is_stranger =

@@ -162,9 +162,9 @@ def test_the_end_of_a_draft_can_demand_its_revision(cli, cluster, config, name, 
     cairn = client_of(cli, cluster)
     seen = config.EditDraft(namespace=name, edit=edit_of({"a": "1"})).draft.revision
     now = config.EditDraft(namespace=name, edit=edit_of({"b": "1"})).draft.revision
-    assert "has changed meanwhile" in cairn("config", "draft", verb, name, f"--draft-revision={seen}", code=1)
+    assert "has changed meanwhile" in cairn("config", "draft", verb, name, f"--draft-revision={seen}", "--yes", code=1)
     assert config.GetDraft(namespace=name).draft.edits == 2
-    cairn("config", "draft", verb, name, f"--draft-revision={now}")
+    cairn("config", "draft", verb, name, f"--draft-revision={now}", "--yes")
     assert outcome(config.GetDraft, namespace=name) != OK or config.GetDraft(namespace=name).draft.edits == 0
 
 
