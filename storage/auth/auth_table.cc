@@ -1,3 +1,6 @@
+// Users and roles are rows, and not keys. Old password hashes therefore leave no history, and a login changes
+// no revision. A row holds only a token's digest, so a token works on every member, and a backup holds no
+// usable token.
 #include "storage/auth/auth_table.h"
 
 #include <algorithm>

@@ -1,3 +1,6 @@
+// The check before the log keeps strangers from filling it. The check at apply is needed because rights can
+// change in between. A command without an actor counts as a caller without a login, so a put costs nothing
+// more while authentication is off.
 #include "storage/auth/authorize.h"
 
 namespace cairn::storage {

@@ -1,3 +1,5 @@
+// The log and the state have separate databases. In a shared one, an unsynced write of the state would wait
+// behind the log's sync.
 #include "storage/disk/member_storage.h"
 
 #include <filesystem>

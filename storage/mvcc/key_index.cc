@@ -1,3 +1,5 @@
+// The engine stores each value once, in the order of revisions, and only this index orders the keys. Writing
+// in the order of keys would make RocksDB's compactions cost more CPU and disk.
 #include "storage/mvcc/key_index.h"
 
 #include <algorithm>

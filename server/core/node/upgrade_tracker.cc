@@ -1,3 +1,12 @@
+// An old cluster migrates by a raise of the level, and not at start-up. Members stop at different indexes,
+// and cannot know alone which entries are committed. The state hash is a chain, so all must change their
+// rules at one index.
+//
+// A low level never prevents a start. A joining member, a crashed founder and a follower that has missed the
+// raise all have one in a healthy cluster.
+//
+// Every cluster is founded at level 1. The raise is not a part of the first entry, because each founder
+// builds that entry by itself, and two builds would write different ones.
 #include "server/core/node/upgrade_tracker.h"
 
 #include <algorithm>

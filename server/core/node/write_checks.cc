@@ -64,7 +64,8 @@ ClientError WriteChecks::Refusal(Write& write) {
   return caller.limiter()->is_enforced() ? share.excess : kOk;
 }
 
-// Apply checks no quota, so the writes that other members have in flight can exceed one.
+// Apply checks no quota, so the writes that other members have in flight can exceed one. It cannot check,
+// because a table's rules cannot be undone halfway.
 bool WriteChecks::ExceedsQuota(Write& write) const {
   if (store().auth().quotas().empty() || write.caller.is_member()) return false;
   write.charges = store().ChargesOf(write.command, write.table);

@@ -1,3 +1,11 @@
+// A stream, a long poll or a TCP connection remembers the rights to read that it has used, and the gate
+// checks them after each change of rights. An API therefore needs no code to end a stream. etcd's streams opt
+// out, because the watch hub cancels single watches.
+//
+// A limited user's call waits before it is refused, because many clients do not repeat a refused call.
+//
+// A cluster that is in use stays open until `cairn auth close`. Refused heartbeats would otherwise make every
+// service expire.
 #include "server/services/access/gatekeeper.h"
 
 #include <optional>

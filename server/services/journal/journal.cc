@@ -1,3 +1,6 @@
+// The journal is not replicated state. Storing it there would double the writes of a fleet that starts or
+// fails, and would count toward the quota. Instead, a command carries its time and its caller's address. The
+// webhook's progress also travels beside the log.
 #include "server/services/journal/journal.h"
 
 #include <xxhash.h>

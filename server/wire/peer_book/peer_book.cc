@@ -132,6 +132,7 @@ absl::Status PeerBook::Check(raft::NodeId id, const PeerStart& shown, bool names
                    text));
 }
 
+// The certificate of one machine must not pass for another member while the table is known to be current.
 bool PeerBook::CertificateFits(raft::NodeId id, const Urls& named,
                                absl::FunctionRef<bool(const std::string& url)> fits) const {
   const auto peer = peers_.find(id);

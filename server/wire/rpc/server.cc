@@ -1,3 +1,6 @@
+// The server does not use grpc++. It mostly handles small calls and the fan-out of watches, and grpc++ makes
+// a call, a streamed event and an idle stream each cost several times more, whatever its options. Tests call
+// this server with grpc++, grpcio, grpc-go and grpc-js.
 #include "server/wire/rpc/server.h"
 
 #include <algorithm>
