@@ -1,6 +1,6 @@
 """The faults under which the checkers' traffic runs. Each function returns when the cluster is whole again.
 
-Some need the cluster's attributes `relay` (PeerRelay), `syncs` (SlowDisks) or `power` (power.py).
+Some need the cluster's attributes `relay` (PeerRelay), `syncs` (SlowDisks), `clocks` (Clocks) or `power` (power.py).
 """
 
 import os
@@ -49,6 +49,25 @@ def assert_no_crash(cluster):
 
 def after(index):
     return (index + 1) % 3
+
+
+def leader_first(cluster):
+    """Returns the members' numbers: the leader's, and then the others in a random order."""
+    leader = cluster.leader()
+    others = [number for number in range(len(cluster.members)) if number != leader]
+    return [leader, *random.sample(others, len(others))]
+
+
+def split(cluster, one_side, other_side):
+    cluster.relay.split(*([cluster.members[number] for number in side] for side in (one_side, other_side)))
+
+
+def heal_after_a_while(cluster, at):
+    """The member `at` must go on writing. The wait is longer than a call, so blocked clients read again meanwhile."""
+    wait_for_writes(cluster, at)
+    outlast_sessions(cluster, at)
+    cluster.relay.heal()
+    cluster.wait_until_ready()
 
 
 def kill_all(cluster):
@@ -142,10 +161,62 @@ def replace_the_leader(cluster):
 def cut_off_the_leader_beyond_its_sessions(cluster):
     leader = cluster.leader()
     cluster.relay.cut_off(cluster.members[leader])
-    wait_for_writes(cluster, at=after(leader))
-    outlast_sessions(cluster, at=after(leader))
-    cluster.relay.heal()
-    cluster.wait_until_ready()
+    heal_after_a_while(cluster, at=after(leader))
+
+
+def deafen_the_leader(cluster):
+    """The leader's messages still arrive, so its followers have no reason to elect another."""
+    leader, follower, *_ = leader_first(cluster)
+    cluster.relay.cut((sender, cluster.members[leader]) for sender in cluster.members)
+    heal_after_a_while(cluster, at=follower)
+
+
+def mute_the_leader(cluster):
+    leader, follower, *_ = leader_first(cluster)
+    cluster.relay.cut((cluster.members[leader], receiver) for receiver in cluster.members)
+    heal_after_a_while(cluster, at=follower)
+
+
+def deafen_a_follower(cluster):
+    """The follower asks for votes again and again, and never hears an answer."""
+    leader, follower, *_ = leader_first(cluster)
+    cluster.relay.cut((sender, cluster.members[follower]) for sender in cluster.members)
+    heal_after_a_while(cluster, at=leader)
+
+
+def cut_off_two_of_five(cluster):
+    """The leader keeps one follower."""
+    leader, partner, *majority = leader_first(cluster)
+    split(cluster, [leader, partner], majority)
+    heal_after_a_while(cluster, at=majority[0])
+
+
+def bridge_two_halves(cluster):
+    """For five members. Each half has a majority together with the one member that reaches both."""
+    leader, partner, bridge, *other_half = leader_first(cluster)
+    split(cluster, [leader, partner], other_half)
+    heal_after_a_while(cluster, at=bridge)
+
+
+def bridge_two_leaders(cluster):
+    """As bridge_two_halves, but each half has a leader. The old one has slept through the election of the new one."""
+    old, partner, *majority = leader_first(cluster)
+    cluster.members[old].pause()
+    split(cluster, [old, partner], majority)
+    wait_for_writes(cluster, at=majority[0])
+    answers = {number: status(cluster, number) for number in majority}
+    bridge = next(number for number, answer in answers.items() if answer.leader != answer.header.member_id)
+    split(cluster, [old, partner], set(majority) - {bridge})
+    cluster.members[old].resume()
+    heal_after_a_while(cluster, at=bridge)
+
+
+def jump_the_clocks(cluster):
+    """Each wall clock jumps by up to a year, then as far in the other direction, and then back to the true time."""
+    offsets = [random.choice([-1, 1]) * random.choice([60, 3600, 365 * 86400]) for _ in cluster.members]
+    for factor in (1, -1, 0):
+        cluster.clocks.set(*(factor * offset for offset in offsets))
+        wait_for_writes(cluster)
 
 
 def stall_the_leaders_disk(cluster):
@@ -194,13 +265,43 @@ def cut_the_power_of_all(cluster):
     cluster.start()
 
 
-def cut_the_power_soon(cluster, members):
+def cut_the_power_soon(cluster, members, **harms):
     time.sleep(random.uniform(0, 0.3))  # allowed-sleep: each run hits another step of the slowed work
-    cluster.power.cut(members)
+    cluster.power.cut(members, **harms)
     cluster.syncs.heal()
 
 
-def cut_the_power_in_a_compaction(cluster):
+def tear_sectors(cluster):
+    """Cuts the power of all while each waits for a sync. Values of several sectors are among the unsynced writes."""
+    api = cluster.api
+    with cluster.connect(cluster.leader()) as client:
+        cluster.syncs.delay(cluster.members, 100)
+        despite_elections(lambda: client.KV.Put(api.PutRequest(key=b"ballast"), timeout=PATIENCE))
+        puts = []  # gRPC cancels a call whose future is dropped.
+        for _ in range(30):
+            puts.append(client.KV.Put.future(api.PutRequest(key=b"ballast", value=os.urandom(random.randrange(3000)))))
+            time.sleep(0.01)  # allowed-sleep: every batch of the log gets some of these values
+        cluster.power.cut(cluster.members, tears=True)
+    cluster.syncs.heal()
+    cluster.start()
+
+
+def forget_unsynced_names(cluster):
+    cluster.power.cut(cluster.members, forgets_names=True)
+    cluster.start()
+
+
+def cut_the_power_in_a_start(cluster, **harms):
+    """A start creates, renames and removes files, and repairs what the previous cut has left."""
+    cluster.power.cut(cluster.members, **harms)
+    cluster.syncs.delay(cluster.members, 20)
+    for member in cluster.members:
+        member.start()
+    cut_the_power_soon(cluster, cluster.members, **harms)
+    cluster.start()
+
+
+def cut_the_power_in_a_compaction(cluster, **harms):
     """The cut comes while the leader rewrites its tables without the compacted history."""
     api, leader = cluster.api, cluster.leader()
     folder = pathlib.Path(cluster.members[leader].flag("data-dir"))
@@ -217,13 +318,13 @@ def cut_the_power_in_a_compaction(cluster):
         despite_elections(lambda: client.KV.Compact(compaction, timeout=PATIENCE), done="has been compacted")
     before = tables()
     wait_until(lambda: tables() - before, PATIENCE, "a new table")
-    cut_the_power_soon(cluster, cluster.members)
+    cut_the_power_soon(cluster, cluster.members, **harms)
     is_complete = sum(table.stat().st_size for table in tables()) < BALLAST_MIB << 18
     print("the compaction was", "already complete" if is_complete else "interrupted")
     cluster.start()
 
 
-def cut_the_power_in_a_snapshots_installation(cluster):
+def cut_the_power_in_a_snapshots_installation(cluster, **harms):
     leader = cluster.leader()
     follower = cluster.members[after(leader)]
     follower.kill()  # The relay would only hold the entries back, and they might be enough to catch up.
@@ -235,7 +336,7 @@ def cut_the_power_in_a_snapshots_installation(cluster):
     cluster.syncs.delay([follower], 20)
     follower.start()
     wait_until(lambda: "receiving a snapshot" in follower.log(1 << 24)[known:], PATIENCE, "the snapshot")
-    cut_the_power_soon(cluster, [follower])
+    cut_the_power_soon(cluster, [follower], **harms)
     is_complete = "the state is that of the snapshot" in follower.log(1 << 24)[known:]
     print("the installation was", "already complete" if is_complete else "interrupted")
     cluster.start()

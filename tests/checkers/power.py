@@ -1,5 +1,6 @@
 """Power cuts: each member gets an ext4 image on a loop device, which a test can stop without a last write."""
 
+import collections
 import contextlib
 import ctypes
 import fcntl
@@ -8,6 +9,9 @@ import pathlib
 import shutil
 import struct
 import subprocess
+
+import unsynced
+from harness.slow import FAILING_SYNCS
 
 CLONE_NEWNS = 0x20000
 FS_IOC_SHUTDOWN, NOLOGFLUSH = 0x8004587D, 2
@@ -25,6 +29,7 @@ def why_not():
 class Disk:
     def __init__(self, image, folder):
         self.image, self.folder = image.resolve(), folder
+        self.data, self.records = folder / "data", folder / "records"
         folder.mkdir()
         with open(image, "xb") as file:
             file.truncate(2 << 30)
@@ -33,6 +38,14 @@ class Disk:
     def mount(self):
         # Without `commit`, ext4 would write its journal every five seconds, and hide most missing syncs.
         subprocess.run(["mount", "-o", "loop,commit=600,noinit_itable", self.image, self.folder], check=True)
+        self.records.mkdir(exist_ok=True)
+
+    def store_everything(self):
+        """After a cut, all that the disk holds is durable. The folders' records must say so too."""
+        subprocess.run(["sync", "--file-system", self.folder], check=True)
+        folders = [self.folder, *(parent for parent, _, _ in os.walk(self.data))]
+        variables = [f"LD_PRELOAD={FAILING_SYNCS}", f"SYNCED_FOLDERS={self.records}"]
+        subprocess.run(["env", *variables, "sync", *folders], check=True)
 
     def unmount(self):
         if self.folder.is_mount():
@@ -53,24 +66,33 @@ class Disk:
 
 class Power:
     def __init__(self, disks):
-        self._disks, self.cuts = disks, 0
+        self._disks, self.counts = disks, collections.Counter()
 
-    def cut(self, members):
-        """The members lose all that they have not synced. They stay down, with their disks mounted again."""
+    def cut(self, members, tears=False, forgets_names=False):
+        """The members lose all that they have not synced. They stay down, with their disks mounted again.
+
+        `tears` stores a random half of the unsynced sectors instead. `forgets_names` also undoes what has happened in
+        each folder since its own last sync. ext4 stores that when any file is synced, which POSIX does not promise.
+        """
         for member in members:
             member.process.kill()
         for member in members:
             member.kill()
-            self._disks[member].shut_down()  # This comes first, because unmounting syncs.
-        for member in members:
-            self._disks[member].unmount()
-            self._disks[member].mount()
-        self.cuts += 1
+            disk = self._disks[member]
+            written = unsynced.read_files(disk.data) if tears else {}
+            disk.shut_down()  # This comes first, because unmounting syncs.
+            disk.unmount()
+            disk.mount()
+            self.counts["torn files"] += sum(unsynced.tear(path, *file) for path, file in written.items())
+            if forgets_names:
+                self.counts["forgotten names"] += unsynced.forget_names(disk.data, disk.records)
+            disk.store_everything()
+        self.counts["cuts"] += 1
 
 
 @contextlib.contextmanager
 def own_disks(cluster, folder):
-    """Use it before the cluster starts. Only this thread and its children see the mounts, which end with them."""
+    """Use it after SlowDisks, and before the cluster starts. Only this thread and its children see the mounts."""
     if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNS) != 0:
         raise OSError(ctypes.get_errno(), "no mount namespace")
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
@@ -82,5 +104,6 @@ def own_disks(cluster, folder):
             stack.callback(disk.unmount)
             stack.callback(member.kill)
             disk.mount()
-            member.set_flags(data_dir=disk.folder / "data")
+            member.set_flags(data_dir=disk.data)
+            member.environment["SYNCED_FOLDERS"] = disk.records
         yield Power(disks)

@@ -1,148 +1,74 @@
 """Stock clients use keys, locks, sessions, configurations and the registry under faults. histories/ judges them."""
 
 import contextlib
-import json
+import functools
 import os
 import random
 import signal
 import subprocess
 
 import faults
-import go_tests
 import power
 import pytest
-from harness import Cluster, find_build_directory, find_server, wait_until
+from harness import Cluster, wait_until
 from harness.consul import CONSUL_VERSION, ConsulApi, conda_program, real_consul
 from harness.consul_agent import ConsulAgent
-from harness.logins import Cairn, own_settings, set_up
-from harness.peer_relay import PeerRelay
-from harness.slow import SlowDisks
-from harness.tls import TlsCluster
-from harness.zookeeper import open_port
 from harness.zookeeper_ensemble import Ensemble, needs_zookeeper
+from history_runs import (
+    BUILD,
+    FAULTS,
+    OF_CONSUL,
+    OF_ETCD,
+    OF_ZOOKEEPER,
+    ONE_WAY_CUTS,
+    POWER_CUTS,
+    PROGRAM,
+    SPLITS_OF_FIVE,
+    WORKLOADS,
+    assert_legal,
+    cairn,
+    judge,
+    needs_power,
+    shuffled,
+)
 
-PROGRAM = go_tests.build("histories")
-BUILD = find_build_directory()
-OF_ETCD = ["locks-of-etcd", "locks-of-service", "sessions-of-etcd"]
-OF_CONSUL = ["locks-of-consul", "sessions-of-consul"]
-OF_ZOOKEEPER = ["nodes", "moving-session", "locks-of-zookeeper", "sessions-of-zookeeper"]
-WORKLOADS = ["keys", "configurations", "registry", *OF_ETCD, *OF_CONSUL, *OF_ZOOKEEPER]
-FLAGS = ["--heartbeat-interval=50", "--election-timeout=500"]
-SHORT_LOG = "--snapshot-count=400"
-FAULTS = [
-    faults.kill_the_leader,
-    faults.kill_all,
-    faults.depose_the_leader_unnoticed,
-    faults.cut_off_the_leader_beyond_its_sessions,
-    faults.stall_the_leaders_disk,
-    faults.slow_down_a_followers_disk,
-]
-POWER_CUTS = [
-    faults.cut_the_power_of_the_leader,
-    faults.cut_the_power_of_a_majority,
-    faults.cut_the_power_of_all_who_have_a_write,
-    faults.cut_the_power_of_all,
-    faults.cut_the_power_in_a_compaction,
-]
-# An empty history would be legal too.
-LEAST_COUNTS = {"operations": 10, "holders": 2, "refused": 1, "expiries": 1, "moves": 1}
-needs_power = pytest.mark.skipif(power.why_not() is not None, reason=str(power.why_not()))
-
-
-def judge(folder, cluster, servers, workloads, troubles):
-    """Runs the workloads, demands successes of each after each fault, and returns their verdicts."""
-    command = ["setpriv", "--pdeathsig", "KILL", PROGRAM, "-test.run=TestHistories", "-test.timeout=10m"]
-    command += [f"-servers={json.dumps(servers)}", f"-workloads={','.join(workloads)}", f"-folder={folder}"]
-    checker = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-
-    def ask(line):
-        print(line, file=checker.stdin, flush=True)
-        return json.loads(checker.stdout.readline())
-
-    def await_successes():
-        before = ask("progress")
-
-        def all_succeed():
-            assert not [name for name, count in ask("progress").items() if count < before[name] + 5]
-            return True
-
-        wait_until(all_succeed, faults.PATIENCE, "successes of all workloads", every=0.1)
-
-    try:
-        await_successes()
-        for fault in troubles:
-            print("fault:", fault.__name__)
-            fault(cluster)
-            await_successes()
-        verdicts = ask("end")
-    except Exception:
-        if checker.poll() is None:
-            print(ask("end"))  # The history may show the cause.
-        raise
-    finally:
-        checker.kill()
-        checker.wait()
-    for name, verdict in verdicts.items():
-        print(f"{name}: {verdict['result']};", ", ".join(f"{n} {what}" for what, n in verdict["counts"].items()))
-        print(f"  last error: {verdict['last_error'] or 'none'}")
-    return verdicts
-
-
-def assert_legal(verdicts):
-    assert {name: each["result"] for name, each in verdicts.items() if each["result"] != "legal"} == {}
-    for name, verdict in verdicts.items():
-        assert all(count >= LEAST_COUNTS.get(what, 0) for what, count in verdict["counts"].items()), name
-        # A kind of write that always fails would hide among the unknown ones.
-        assert verdict["counts"].get("unknown", 0) <= 20 + verdict["counts"]["operations"] / 50, name
-
-
-def add_user(cluster):
-    """Turns logins on. Returns the credentials of a user who has no certificate, and is not root."""
-    root = Cairn(BUILD / "cairn", "--endpoints", f"https://{cluster.endpoints[0]}", "--cacert", cluster.trusted)
-    root = root.using("--cert", cluster.root.cert, "--key", cluster.root.key, "--timeout=60s")
-    set_up(root, "--closed", "--yes")
-    root.add_user("checker", "")
-    for grant in ("service write --all", "config publish --all", "zookeeper write --path /"):
-        root("role", "grant", "checker", *grant.split())
-    token = root("user", "token", "add", "checker").split()[0]
-    return {"Authority": str(cluster.trusted), "User": "checker", "Password": "checker secret", "Token": token}
-
-
-@contextlib.contextmanager
-def cairn(folder, members=3, secured=False, cuts=False, server=None, flags=(SHORT_LOG,)):
-    """Gives a running cluster, and its description for the Go program."""
-    with contextlib.ExitStack() as stack:
-        stack.enter_context(own_settings(folder) if secured else contextlib.nullcontext())
-        kind, more = (TlsCluster, ["--client-cert-optional"]) if secured else (Cluster, [])
-        cluster = stack.enter_context(kind(find_server(server), members, [*FLAGS, *flags, *more], start=False))
-        stack.callback(lambda: [(folder / f"{m.name}.log").write_text(m.log(1 << 24)) for m in cluster.members])
-        cluster.relay = stack.enter_context(contextlib.closing(PeerRelay(cluster)))
-        cluster.syncs = SlowDisks(cluster)
-        if cuts:
-            cluster.power = stack.enter_context(power.own_disks(cluster, folder))
-        for member in cluster.members:
-            open_port(member, "zks" if secured else "zk")
-        zookeeper = [member.zookeeper for member in cluster.members]
-        cluster.start()
-        for member in cluster.members:
-            member.await_log("the feature level has risen")
-        servers = {"Etcd": cluster.endpoints, "Consul": cluster.endpoints, "ZooKeeper": zookeeper}
-        yield cluster, servers | (add_user(cluster) if secured else {})
-
-
-def shuffled(troubles):
-    return random.sample(troubles, len(troubles))
+RUNS = range(int(os.environ.get("CAIRN_HISTORY_RUNS", "1")))
 
 
 @needs_power
-@pytest.mark.parametrize("run", range(int(os.environ.get("CAIRN_HISTORY_RUNS", "1"))))
+@pytest.mark.parametrize("run", RUNS)
 def test_power_cuts(tmp_path, run):
     # The snapshot comes first, because a leader that has sent one keeps its log for a minute.
     troubles = [faults.cut_the_power_in_a_snapshots_installation, *shuffled(POWER_CUTS + random.sample(FAULTS, 2))]
     with cairn(tmp_path, cuts=True) as (cluster, servers):
         assert_legal(judge(tmp_path, cluster, servers, WORKLOADS, troubles))
         faults.assert_no_crash(cluster)
-        print(cluster.power.cuts, "power cuts")
+        print(dict(cluster.power.counts))
+
+
+@needs_power
+@pytest.mark.parametrize("run", RUNS)
+def test_power_cuts_that_tear_sectors_and_forget_names(tmp_path, run):
+    def harsh(fault):
+        return functools.partial(fault, tears=True, forgets_names=True)
+
+    troubles = [faults.tear_sectors, faults.forget_unsynced_names, harsh(faults.cut_the_power_in_a_start)] * 3
+    troubles = shuffled([*troubles, harsh(faults.cut_the_power_in_a_compaction)])
+    with cairn(tmp_path, cuts=True) as (cluster, servers):
+        first = harsh(faults.cut_the_power_in_a_snapshots_installation)
+        assert_legal(judge(tmp_path, cluster, servers, WORKLOADS, [first, *troubles]))
+        faults.assert_no_crash(cluster)
+        print(dict(cluster.power.counts))
+        assert cluster.power.counts["torn files"] and cluster.power.counts["forgotten names"]
+
+
+@pytest.mark.parametrize("run", RUNS)
+@pytest.mark.parametrize("members", [3, 5])
+def test_partial_partitions_and_clocks(tmp_path, members, run):
+    troubles = [*ONE_WAY_CUTS, faults.jump_the_clocks, *(SPLITS_OF_FIVE if members == 5 else [])]
+    with cairn(tmp_path, members, clocks=True) as (cluster, servers):
+        assert_legal(judge(tmp_path, cluster, servers, WORKLOADS, shuffled(troubles)))
+        faults.assert_no_crash(cluster)
 
 
 @pytest.mark.parametrize("shape", [{"members": 5}, {"secured": True}], ids=["five_members", "tls_and_logins"])
@@ -212,32 +138,6 @@ def test_a_folder_that_is_not_on_its_image_is_never_shut_down(tmp_path, monkeypa
     monkeypatch.setattr(power.fcntl, "ioctl", lambda *_: pytest.fail("this would stop the machine's disk"))
     with pytest.raises(RuntimeError, match="is not on"):
         power.Disk(tmp_path / "image", tmp_path / "unmounted").shut_down()
-
-
-def let_time_pass(cluster):
-    faults.outlast_sessions(cluster, at=0)
-
-
-SLOW = [faults.slow_down_a_followers_disk] * 3
-# For each bug: the workloads that must all find it, and the faults.
-PLANTED_BUGS = {
-    "node-read-before-it-is-applied": (["keys", "nodes"], SLOW),
-    "registry-fresh-list-is-answered-alone": (["registry"], SLOW),
-    "config-publication-on-another-base": (["configurations"], SLOW),
-    "consul-lock-is-taken-from-its-holder": (["locks-of-consul"], SLOW),
-    "storage-compare-holds-for-a-missing-key": (["locks-of-etcd", "locks-of-service"], []),
-    "zookeeper-check-passes-for-a-missing-node": (["locks-of-zookeeper"], []),
-    "zookeeper-session-resumes-at-a-lagging-member": (["moving-session"], SLOW),
-    "lease-renewal-forgets-the-schedule": ([name for name in WORKLOADS if "sessions" in name], [let_time_pass] * 4),
-}
-
-
-@pytest.mark.parametrize("bug", PLANTED_BUGS)
-def test_each_workload_finds_a_planted_bug(tmp_path, monkeypatch, bug):
-    monkeypatch.setenv("CAIRN_PLANTED_BUG", bug)
-    with cairn(tmp_path, server=str(BUILD / "cairnd_mutated")) as (cluster, servers):
-        verdicts = judge(tmp_path, cluster, servers, *PLANTED_BUGS[bug])
-    assert all(each["result"].startswith("illegal") for each in verdicts.values())
 
 
 def test_the_models_tell_small_histories_apart():

@@ -18,10 +18,13 @@ class Clocks:
         for member in cluster.members:
             file = cluster.directory / f"{member.name}.clock"
             self._files.append(file)
-            member.command[:0] = [
-                "env", f"LD_PRELOAD={REAL_TIMERS}:{FAKETIME}", f"FAKETIME_TIMESTAMP_FILE={file}", "FAKETIME_NO_CACHE=1",
-                "FAKETIME_DONT_FAKE_MONOTONIC=1", "NO_FAKE_STAT=1",
-            ]  # fmt: skip
+            member.preload(
+                [REAL_TIMERS, FAKETIME],
+                FAKETIME_TIMESTAMP_FILE=file,
+                FAKETIME_NO_CACHE=1,
+                FAKETIME_DONT_FAKE_MONOTONIC=1,
+                NO_FAKE_STAT=1,
+            )
         self.set(*[0] * len(self._files))
 
     def set(self, *offsets):

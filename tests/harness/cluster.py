@@ -69,6 +69,7 @@ class Member:
         self.log_path = log_path
         self.process = None
         self.earlier_exit_codes = []
+        self.environment, self._preloaded = {}, []
 
     @property
     def pid(self):
@@ -89,14 +90,22 @@ class Member:
             if value is not None:
                 self.command.append(f"{name}={value}")
 
+    def preload(self, libraries, **variables):
+        """Adds libraries to LD_PRELOAD, and sets their variables, for all later starts."""
+        self._preloaded += map(str, libraries)
+        self.environment |= {"LD_PRELOAD": ":".join(self._preloaded), **variables}
+
     def start(self):
         assert not self.running, f"{self.name} already runs"
         if self.process is not None:
             self.earlier_exit_codes.append(self.process.returncode)
+        variables = (
+            ["env", *(f"{name}={value}" for name, value in self.environment.items())] if self.environment else []
+        )
         with open(self.log_path, "ab") as log:
             # setpriv becomes the server: the kernel kills it should the test itself be killed.
             self.process = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", *self.command],
+                ["setpriv", "--pdeathsig", "KILL", *variables, *self.command],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
@@ -281,7 +290,9 @@ class Cluster:
             leader = self.leader()
             if leader != target:
                 with self.connect(leader) as client:
-                    client.Maintenance.MoveLeader(self.api.MoveLeaderRequest(targetID=status.header.member_id), timeout=10)
+                    client.Maintenance.MoveLeader(
+                        self.api.MoveLeaderRequest(targetID=status.header.member_id), timeout=10
+                    )
             return leader == target
 
         wait_until(leads, timeout, f"{self.members[target].name} to lead")

@@ -1,6 +1,7 @@
-"""Cuts one member off from the others on loopback, without root. Its clients still reach it."""
+"""Cuts links between members on loopback, without root. Their clients still reach them."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import socket
@@ -31,7 +32,7 @@ class PeerRelay:
     """Carries the peer traffic of a cluster. Create it before the cluster starts."""
 
     def __init__(self, cluster):
-        self._members, self._cut = cluster.members, None
+        self._members, self._cut = cluster.members, frozenset()
         self._changed = threading.Condition()
         self._listeners = []
         for member in self._members:
@@ -41,14 +42,24 @@ class PeerRelay:
             self._listeners.append(socket.create_server(("127.0.0.1", advertised)))
             threading.Thread(target=self._accept, args=(self._listeners[-1], member, hidden), daemon=True).start()
 
-    def cut_off(self, member):
-        """Holds back all bytes from and to the member, as a network that loses its packets does."""
+    def cut(self, links):
+        """Holds back the bytes of each pair (sender, receiver), as a network that loses its packets does.
+
+        All other links work again.
+        """
         with self._changed:
-            self._cut = member
+            self._cut = frozenset(links)
             self._changed.notify_all()
 
+    def split(self, one_side, other_side):
+        """Cuts the links between the sides in both directions. A member on neither side still reaches both."""
+        self.cut([*itertools.product(one_side, other_side), *itertools.product(other_side, one_side)])
+
+    def cut_off(self, member):
+        self.split([member], self._members)
+
     def heal(self):
-        self.cut_off(None)
+        self.cut([])
 
     def close(self):
         self.heal()
@@ -64,16 +75,12 @@ class PeerRelay:
 
     def _relay(self, link, source_port, target, port):
         with link, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)) as onward:
-            ends = (self._owner(source_port, link.getsockname()[1]), target)
+            source = self._owner(source_port, link.getsockname()[1])
+            copy_both_ways(link, onward, lambda _: self._wait(source, target), lambda _: self._wait(target, source))
 
-            def wait(_):
-                self._wait_while_cut(ends)
-
-            copy_both_ways(link, onward, wait, wait)
-
-    def _wait_while_cut(self, ends):
+    def _wait(self, sender, receiver):
         with self._changed:
-            self._changed.wait_for(lambda: self._cut not in ends)
+            self._changed.wait_for(lambda: (sender, receiver) not in self._cut)
 
     def _owner(self, port, remote_port):
         """Returns the member that has dialled from this port. All members have the same address."""

@@ -10,23 +10,18 @@ from .peer_relay import copy_both_ways
 from .program import find_build_directory
 
 FOREVER_MS = 3_600_000
+FAILING_SYNCS = find_build_directory() / "tests" / "libfailing_syncs.so"
 
 
 class SlowDisks:
     """Delays the syncs of a cluster's members. Create it before the cluster starts."""
 
     def __init__(self, cluster):
-        library = find_build_directory() / "tests" / "libfailing_syncs.so"
-        assert library.is_file(), f"no {library}: build failing_syncs"
+        assert FAILING_SYNCS.is_file(), f"no {FAILING_SYNCS}: build failing_syncs"
         self._rules = {member: cluster.directory / f"{member.name}.syncs" for member in cluster.members}
         self._skips = cluster.directory / "skip.syncs"
         for member, rule in self._rules.items():
-            member.command[:0] = [
-                "env",
-                f"LD_PRELOAD={library}",
-                f"SLOW_SYNCS_FILE={rule}",
-                f"SKIP_SYNCS_FILE={self._skips}",
-            ]
+            member.preload([FAILING_SYNCS], SLOW_SYNCS_FILE=rule, SKIP_SYNCS_FILE=self._skips)
 
     def skip_syncs(self):
         """From now on, the syncs of all members do nothing."""

@@ -148,7 +148,9 @@ cairn_program(cairnd_with_toy COLD
 target_compile_definitions(cairnd_with_toy PRIVATE CAIRN_PROTOCOL_LIST="tests/integration/protocols/protocols.def")
 cairn_program(differ COLD SOURCES storage/differ.cc LINK cairn_memory_engines)
 set_target_properties(cairnd_with_toy differ PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_library(failing_syncs MODULE storage/failing_syncs.cc) # preloaded by test_failed_sync.py and harness/slow.py
+# test_failed_sync.py and harness/slow.py preload this library.
+add_library(failing_syncs MODULE storage/failing_syncs.cc storage/synced_folders.cc)
+target_include_directories(failing_syncs PRIVATE ${CMAKE_SOURCE_DIR})
 add_library(real_timers MODULE cluster/real_timers.cc) # preloaded by test_clocks.py
 add_library(misread_connect MODULE cluster/misread_connect.cc) # preloaded by test_misread_connect.py
 set_target_properties(failing_syncs misread_connect real_timers PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -1,7 +1,8 @@
-// Which planted bug is at work in this process; only in simulate_mutated and cairnd_mutated (README.md).
+// Which planted bugs are at work in this process; only in simulate_mutated and cairnd_mutated (README.md).
 #ifndef CAIRN_TESTS_MUTATIONS_ACTIVE_H_
 #define CAIRN_TESTS_MUTATIONS_ACTIVE_H_
 
+#include <bitset>
 #include <vector>
 
 namespace cairn::mutations {
@@ -17,9 +18,9 @@ struct Mutation {
 // All of mutations.toml, numbered from 1.
 const std::vector<Mutation>& All();
 
-// The number of the one at work; 0 = none. A global, because production code knows nothing of it and can be
+// The bugs that are on, by number. It is a global, because production code knows nothing of it and can be
 // handed nothing.
-extern int active;
+extern std::bitset<512> active;
 
 }  // namespace cairn::mutations
 

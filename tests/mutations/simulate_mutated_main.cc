@@ -22,9 +22,9 @@ bool HuntWithJudge(const Mutation& mutation, std::span<const sim::JudgeRow> rows
   for (uint64_t seed = first_seed; seed < first_seed + seeds; ++seed) {
     for (const sim::JudgeRow& row : rows) {
       if (row.percent_allowed > 0) continue;
-      active = mutation.number;
+      active.set(mutation.number);
       const std::string miss = row.run(seed);
-      active = 0;
+      active.reset();
       if (miss.empty() || !row.run(seed).empty()) continue;
       std::cout << "seed " << seed << " finds " << mutation.name << " (judge): " << row.demand << ": " << miss
                 << '\n';
@@ -49,7 +49,7 @@ bool Hunt(const Mutation& mutation, uint64_t seeds, sim::RunOptions options) {
   options.member_set = std::string(mutation.area) == "member-set";
   options.zookeeper = std::string(mutation.area) == "zookeeper";
   const std::optional<sim::FailedRun> found =
-      sim::RunInChild(options, seeds, [&] { active = mutation.number; });
+      sim::RunInChild(options, seeds, [&] { active.set(mutation.number); });
   if (!found.has_value()) {
     std::cout << "FAILED: none of " << seeds << " seeds finds " << mutation.name << '\n';
     return false;

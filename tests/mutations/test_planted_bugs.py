@@ -26,6 +26,6 @@ def test_its_script_finds(bug):
     assert planted.returncode != 0 and "[ RUN      ]" in planted.stdout
 
 
-@pytest.mark.parametrize("name", [bug["name"] for bug in BUGS if "script" not in bug])
+@pytest.mark.parametrize("name", [bug["name"] for bug in BUGS if "script" not in bug and "fault" not in bug])
 def test_a_seed_finds(name):
     assert run(BUILD / "simulate_mutated", "--mutation", name).returncode == 0

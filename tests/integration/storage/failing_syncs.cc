@@ -1,6 +1,7 @@
 // Preloaded into a member: while the file named by FAIL_SYNCS_FILE is there every sync fails, as on a disk
 // that dies. The file named by SLOW_SYNCS_FILE gives the milliseconds that a sync takes. Its removal also
 // ends the syncs that wait. While the file named by SKIP_SYNCS_FILE is there, syncs only pretend to succeed.
+// SYNCED_FOLDERS names the folder for the records of synced_folders.h.
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -8,6 +9,8 @@
 #include <chrono>
 #include <cstdlib>
 #include <fstream>
+
+#include "tests/integration/storage/synced_folders.h"
 
 namespace {
 
@@ -29,6 +32,7 @@ int Sync(long call, int file) {
   }
   const char* skips = std::getenv("SKIP_SYNCS_FILE");
   if (skips != nullptr && access(skips, F_OK) == 0) return 0;
+  if (const char* records = std::getenv("SYNCED_FOLDERS")) cairn::RecordSyncedFolder(file, records);
   return static_cast<int>(syscall(call, file));
 }
 
