@@ -137,18 +137,25 @@ def idle_watches(cluster, plan):
     return {"kib_per_watch": (after - before) / plan.idle_watches / KIB}
 
 
-def failover(cluster, plan):
+def failover(cluster, plan, freezes=False):
     """kill -9 of the leader to the next acknowledged put, several times; the killed member comes back in between."""
     times = []
     for _ in range(plan.failovers):
         leader = cluster.leader()
         pid = cluster.pid(leader)
-        times.append(Load(cluster.endpoints).run("failover", kill_pid=pid)["failover_ms"])
+        times.append(Load(cluster.endpoints).run("failover", kill_pid=pid, freezes=int(freezes))["failover_ms"])
+        if freezes:
+            cluster.kill(leader)
         cluster.processes[leader].wait()
         cluster.start(leader)
         cluster.wait_ready()
         time.sleep(plan.settle_seconds / 2)
     return {"median_ms": statistics.median(times), "worst_ms": max(times)}
+
+
+def lost_machine(cluster, plan):
+    """The leader freezes. Like a lost machine, it closes no connection, so the others notice only its silence."""
+    return failover(cluster, plan, freezes=True)
 
 
 def many_keys(cluster, plan):

@@ -42,7 +42,8 @@ class Failover {
     const Clock::time_point give_up = Clock::now() + kAnswerWithin;
     while (acknowledged_ == 0 && Clock::now() < give_up) reactor_.Run(Clock::now() + kWarmUp);
     if (acknowledged_ == 0) return absl::UnavailableError("no put is acknowledged before the kill");
-    if (kill(options_.kill_pid, SIGKILL) != 0) return absl::ErrnoToStatus(errno, "kill");
+    if (kill(options_.kill_pid, options_.freezes ? SIGSTOP : SIGKILL) != 0)
+      return absl::ErrnoToStatus(errno, "kill");
     killed_at_ = Clock::now();
     killed_ = true;
     if (!reactor_.Run(killed_at_ + kFaultPatience))

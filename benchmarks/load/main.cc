@@ -117,6 +117,8 @@ int main(int argc, char** argv) {
   app.add_option("--seed", options.seed, "Of the random keys");
   app.add_option("--kill-pid", options.kill_pid,
                  "failover, reconnect, zookeeper-failover: the process to kill");
+  app.add_option("--freezes", options.freezes,
+                 "failover: true stops that process instead, like a lost machine");
   app.add_option("--timeline", options.timeline, "paced: a file, a line a put: when due, when answered");
   app.add_flag("--tolerate-errors", options.tolerate_errors, "paced: lost puts are counted, not an error");
   app.add_option("--peer-url", options.peer_url, "member-add: of the new member");

@@ -36,7 +36,8 @@ struct Options {
   bool is_impatient = false;         // fleet: a host closes its connection after every failure
   std::vector<uint16_t> page_ports;  // fleet: of each zone, if members check the instances
 
-  pid_t kill_pid = 0;  // failover, reconnect: the member to kill
+  pid_t kill_pid = 0;    // failover, reconnect: the member to kill
+  bool freezes = false;  // failover: stop that member instead, so that it closes no connection
   std::string timeline;
   bool tolerate_errors = false;
   std::string peer_url;
