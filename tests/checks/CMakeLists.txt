@@ -8,7 +8,9 @@ endforeach()
 add_test(NAME tree_folder-order COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/folder_order.py)
 add_test(NAME tree_local-names COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/local_names.py ${CMAKE_BINARY_DIR})
 add_test(NAME tree_links COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/links.py)
-set_tests_properties(tree_folder-order tree_links tree_local-names PROPERTIES LABELS tree ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+add_test(NAME tree_client-versions COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/client_versions.py)
+set_tests_properties(tree_client-versions tree_folder-order tree_links tree_local-names
+                     PROPERTIES LABELS tree ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 foreach(tool clang-tidy ruff shellcheck mypy gofmt)
   add_test(NAME lint_${tool}
