@@ -10,6 +10,7 @@ import pytest
 import soak
 import traffic
 from harness import find_server
+from harness.auth import metric_total
 from resources import RESOURCES, levels_off
 
 
@@ -31,6 +32,15 @@ def test_each_round_succeeds(running, one_round):
 def test_the_webhook_gets_posts(running):
     with traffic.short_lived_configuration(running.cluster.members[0], "soak/prod/announced"):
         running.receiver.await_post("release.published", "soak/prod/announced")
+
+
+def test_no_picker_outlasts_its_service(running):
+    member = running.cluster.members[2]
+    with traffic.short_lived_service(member, "picked") as caller:
+        traffic.http(member, "GET", "/discover/picked")
+        assert metric_total(member, "cairn_registry_pickers") == 1
+        caller.Registry.Deregister(instances=[{"service": "picked", "id": "a"}])
+    assert metric_total(member, "cairn_registry_pickers") == 0
 
 
 def test_connections_that_pile_up_are_found_and_drawn(running):

@@ -1,6 +1,7 @@
 #include "server/services/registry/picks.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -41,12 +42,25 @@ Policy PolicyOf(cairn::v1::PickPolicy policy) {
   }
 }
 
+std::string StartOfPickQuestions(const CatalogService& service) {
+  std::string start = service.name.name_space;
+  start.push_back('\0');  // names have none
+  start += service.name.service;
+  start.push_back('\0');
+  return start;
+}
+
+std::optional<size_t> PlaceOfId(const std::vector<CatalogInstancePtr>& instances, const std::string& id) {
+  const auto at = std::lower_bound(
+      instances.begin(), instances.end(), id,
+      [](const CatalogInstancePtr& one, const std::string& id) { return one->shown.id() < id; });
+  if (at == instances.end() || (*at)->shown.id() != id) return std::nullopt;
+  return static_cast<size_t>(at - instances.begin());
+}
+
 std::string PickQuestionOf(const CatalogService& service, const PickRequest& request,
                            const InstanceSelector& selector) {
-  std::string question = service.name.name_space;
-  question.push_back('\0');  // names have none
-  question += service.name.service;
-  question.push_back('\0');
+  std::string question = StartOfPickQuestions(service);
   question.push_back(static_cast<char>(PolicyOf(request.policy())));
   question += request.from_zone();
   question.push_back('\0');
@@ -105,7 +119,8 @@ bool ReplaceEqualCandidates(const CatalogService& service, const InstanceSelecto
 void InstancePicks::Update(const CatalogService& service, const PickRequest& request, Kept* kept) {
   const InstanceSelector selector = SelectorOf(request);
   kept->changed_at = service.changed;
-  if (kept->picker != nullptr && ReplaceEqualCandidates(service, selector, kept->instances)) return;
+  const bool is_whole = kept->picker != nullptr && !std::exchange(kept->has_released, false);
+  if (is_whole && ReplaceEqualCandidates(service, selector, kept->instances)) return;
   kept->instances.clear();
   std::vector<balance::Candidate> candidates;
   for (const auto& [id, instance] : service.instances) {
@@ -139,10 +154,11 @@ InstancePicks::Kept& InstancePicks::KeptFor(const CatalogService& service, const
     kept_.splice(kept_.begin(), kept_, found->second);
   } else {
     kept_.emplace_front().question = question;
+    questions_.emplace(kept_.front().question, kept_.begin());
     by_question_.emplace(std::move(question), kept_.begin());
   }
   Kept& kept = kept_.front();
-  if (kept.picker == nullptr || kept.changed_at != service.changed) {
+  if (kept.picker == nullptr || kept.has_released || kept.changed_at != service.changed) {
     Update(service, request, &kept);
     DropBeyondLimit();
   }
@@ -153,9 +169,32 @@ InstancePicks::Kept& InstancePicks::KeptFor(const CatalogService& service, const
 void InstancePicks::DropBeyondLimit() {
   while (kept_.size() > 1 &&
          (kept_bytes_ > registry_limits::kPickersBytes || kept_.size() > registry_limits::kPickers)) {
-    kept_bytes_ -= kept_.back().bytes;
-    by_question_.erase(kept_.back().question);
-    kept_.pop_back();
+    Drop(std::prev(kept_.end()));
+  }
+}
+
+void InstancePicks::Drop(std::list<Kept>::iterator kept) {
+  kept_bytes_ -= kept->bytes;
+  questions_.erase(kept->question);
+  by_question_.erase(kept->question);
+  kept_.erase(kept);
+}
+
+void InstancePicks::OnRemoved(const CatalogService& service, const CatalogInstance& removed) {
+  if (kept_.empty()) return;
+  const std::string start = StartOfPickQuestions(service);
+  for (auto at = questions_.lower_bound(start); at != questions_.end() && at->first.starts_with(start);) {
+    Kept& kept = *at->second;
+    if (service.instances.empty()) {
+      Drop(at->second);
+      at = questions_.lower_bound(start);
+      continue;
+    }
+    if (PlaceOfId(kept.instances, removed.shown.id()).has_value()) {
+      kept.instances.clear();  // The picker itself stays, and so do its turns.
+      kept.has_released = true;
+    }
+    ++at;
   }
 }
 
@@ -166,12 +205,7 @@ InstancePicks::Picked InstancePicks::Pick(const CatalogService& service, const P
   context.zone = request.from_zone();
   std::vector<size_t> avoid;
   for (const std::string& id : request.avoid_ids()) {
-    const auto at = std::lower_bound(
-        kept.instances.begin(), kept.instances.end(), id,
-        [](const CatalogInstancePtr& one, const std::string& id) { return one->shown.id() < id; });
-    if (at != kept.instances.end() && (*at)->shown.id() == id) {
-      avoid.push_back(static_cast<size_t>(at - kept.instances.begin()));
-    }
+    if (const std::optional<size_t> place = PlaceOfId(kept.instances, id)) avoid.push_back(*place);
   }
   context.avoid = avoid;
   const std::optional<size_t> picked = kept.picker->Pick(context);
@@ -179,6 +213,7 @@ InstancePicks::Picked InstancePicks::Pick(const CatalogService& service, const P
 }
 
 void InstancePicks::Clear() {
+  questions_.clear();
   kept_.clear();
   by_question_.clear();
   kept_bytes_ = 0;

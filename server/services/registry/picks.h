@@ -16,8 +16,10 @@
 #include <list>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "common/balance/picker.h"
 #include "proto/cairn/v1/registry.pb.h"
@@ -38,6 +40,10 @@ class InstancePicks {
   // A request that CheckPick has passed, for this service.
   Picked Pick(const CatalogService& service, const cairn::v1::PickRequest& request);
 
+  // Call it after each removal of an instance. Otherwise a picker that nobody asks again would keep that
+  // instance in memory, beyond what kPickersBytes counts. The pickers of an empty service end.
+  void OnRemoved(const CatalogService& service, const CatalogInstance& removed);
+
   // Forgets all: the catalog is another one, whose revisions say nothing of what was seen before.
   void Clear();
 
@@ -51,16 +57,20 @@ class InstancePicks {
     uint32_t ring_points = 0;  // that the picker was made with
     storage::Revision changed_at;
     std::vector<CatalogInstancePtr> instances;  // by index of the picker's list, ordered by id
+    bool has_released = false;                  // OnRemoved() has emptied `instances`.
     size_t bytes = 0;
   };
 
   Kept& KeptFor(const CatalogService& service, const cairn::v1::PickRequest& request);
   void Update(const CatalogService& service, const cairn::v1::PickRequest& request, Kept* kept);
   void DropBeyondLimit();
+  void Drop(std::list<Kept>::iterator kept);
 
   balance::Random random_;
   std::list<Kept> kept_;  // the one asked for last first
   absl::flat_hash_map<std::string, std::list<Kept>::iterator> by_question_;
+  // The same in order, so that the questions of one service are neighbours. The keys point into `kept_`.
+  absl::btree_map<std::string_view, std::list<Kept>::iterator> questions_;
   size_t kept_bytes_ = 0;
 };
 

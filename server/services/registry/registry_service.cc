@@ -98,6 +98,7 @@ void RegistryService::OnChanged(std::string_view key, const std::string_view* va
     if (on_change_ != nullptr) on_change_(of, changed, revision, feed_.author());
     changes_[of.name].push_back(std::move(changed));
   };
+  if (change.after == nullptr && change.before != nullptr) picks_.OnRemoved(*service, *change.before);
   tell(*service, std::move(change));
   catalog_.FollowNode(*service, revision, tell);
 }

@@ -1,6 +1,7 @@
 #include "server/services/registry/picks.h"
 
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 
@@ -36,7 +37,8 @@ class PicksTest : public testing::Test {
   }
   void Delete(const std::string& id) {
     InstanceChanged change;
-    catalog_.Apply(KeyOf("web", id), nullptr, ++revision_, &change);
+    const CatalogService* service = catalog_.Apply(KeyOf("web", id), nullptr, ++revision_, &change);
+    if (service != nullptr) picks_.OnRemoved(*service, *change.before);
   }
   // Its id; empty: none.
   std::string Pick(const PickRequest& request = {}) { return PickFrom(picks_, request); }
@@ -61,6 +63,42 @@ class PicksTest : public testing::Test {
   Revision revision_{1};
   InstancePicks picks_{1};
 };
+
+TEST_F(PicksTest, APickerThatNobodyAsksAgainKeepsNoRemovedInstance) {
+  Put("a");
+  Put("b");
+  Pick();
+  Pick(With(PICK_POLICY_ROUND_ROBIN));
+  const std::weak_ptr<const CatalogInstance> removed = catalog_.Find("default", "web")->instances.at("a");
+  Delete("a");
+  EXPECT_TRUE(removed.expired());
+  EXPECT_EQ(picks_.kept(), 2u);
+  EXPECT_EQ(PickOften({}, 10), (Shares{{"b", 10}}));
+  Delete("b");
+  EXPECT_EQ(picks_.kept(), 0u);
+  EXPECT_EQ(picks_.kept_bytes(), 0u);
+}
+
+TEST_F(PicksTest, ARemovalLeavesNoCandidateBehindForASelectorThatMatchesNothingMore) {
+  Put("a", {.tags = {"blue"}});
+  Put("b");
+  PickRequest blue;
+  blue.mutable_selector()->add_tags("blue");
+  EXPECT_EQ(Pick(blue), "a");
+  Delete("a");
+  EXPECT_EQ(Pick(blue), "");
+}
+
+TEST_F(PicksTest, TheEndOfAServiceSparesThePickersOfOneWithALongerName) {
+  const std::string record = RecordOf("web2", "a", {});
+  const std::string_view view = record;
+  InstanceChanged change;
+  picks_.Pick(*catalog_.Apply(KeyOf("web2", "a"), &view, ++revision_, &change), {});
+  Put("a");
+  Pick();
+  Delete("a");
+  EXPECT_EQ(picks_.kept(), 1u);
+}
 
 TEST_F(PicksTest, TurnsGoOnFromCallToCallAndFollowWeights) {
   Put("a", {.weight = 3});
