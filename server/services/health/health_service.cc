@@ -25,8 +25,22 @@ constexpr double kJitter = 0.1;
 constexpr absl::Duration kRunsBeginEvery = absl::Milliseconds(50);
 // A program still answers for a while after it has deregistered, and may be back soon.
 constexpr absl::Duration kTakenPortIsFreeAfter = absl::Minutes(1);
+// A program registers within this time after it has opened its port.
+constexpr absl::Duration kNewcomerRegistersWithin = absl::Minutes(1);
 constexpr char kTakenAddressNote[] =
     "a newer instance has taken this address and port. If both share them, register this one again";
+
+void NotePassedRun(RunningCheck& running, absl::Duration now) {
+  if (running.has_passed && running.gone_at.has_value()) {
+    running.recent_return = {.death = {running.passed_at, *running.gone_at}, .at = now};
+  } else if (running.recent_return.has_value() &&
+             now - running.recent_return->at > kNewcomerRegistersWithin) {
+    running.recent_return.reset();
+  }
+  running.passed_at = now;
+  running.has_passed = true;
+  running.gone_at.reset();
+}
 
 std::string WatchedKey(const ServiceName& service, const std::string& id) {
   return storage::InstanceKeyOf({service.name_space, service.service, id});
@@ -236,6 +250,7 @@ void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* wa
     target->is_silent = goes_on && running->target->is_silent;
     if (!goes_on) running->passed_at = kernel_.loop().Now() - IntervalOf(check) - kTakeOverWithin;
     running->has_passed = false;
+    running->recent_return.reset();
     running->target = std::move(target);
     running->fingerprint = fingerprint;
     const bool same_interval = running->interval == IntervalOf(check);
@@ -315,9 +330,7 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
   UnreachableChecks::OnResult(result, running->doubt);
   if (storage::IsHealthy(result.state)) {
     if (IsAnsweredByNewcomer(watched->second, *running)) return ReportTakenAddress(watched->second, running);
-    running->passed_at = kernel_.loop().Now();
-    running->has_passed = true;
-    running->gone_at.reset();
+    NotePassedRun(*running, kernel_.loop().Now());
   } else if (!running->gone_at.has_value() &&
              (result.port_closed ||
               (result.unreachable() && running->streak.failures() + 1 >= running->failing_after))) {
@@ -347,14 +360,16 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
 }
 
 bool HealthService::IsAnsweredByNewcomer(Watched& watched, const Running& running) {
-  if (!watched.address_is_taken && running.has_passed && !running.gone_at.has_value()) return false;
+  std::optional<PortUsers::Death> death;
+  if (running.has_passed && running.gone_at.has_value()) death = {running.passed_at, *running.gone_at};
+  if (!death.has_value() && running.recent_return.has_value()) death = running.recent_return->death;
+  if (!watched.address_is_taken && running.has_passed && !death.has_value()) return false;
   const CatalogInstance* instance = InstanceOf(watched);
   // Heartbeats show whether their own program lives.
   if (instance == nullptr || !HeartbeatLeasesOf(*instance).empty() ||
       !ChecksOwnProgram(running.target->check, instance->shown))
     return false;
-  if (!watched.address_is_taken && running.has_passed && running.gone_at.has_value())
-    return ports_.HasNewcomer(instance->shown, PortUsers::Death{running.passed_at, *running.gone_at});
+  if (!watched.address_is_taken && death.has_value()) return ports_.HasNewcomer(instance->shown, death);
   // This member has taken over the check, or the instance has registered again.
   if (!watched.address_is_taken) {
     return ports_.HasNewcomer(instance->shown, std::nullopt) &&

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "proto/internal/registry.pb.h"
 #include "server/loop/ports.h"
+#include "server/services/health/port_users.h"
 #include "server/services/health/prober.h"
 #include "server/services/health/streak.h"
 
@@ -62,6 +63,12 @@ struct RunningCheck {
   bool has_passed = false;   // at this member, since the instance's last registration
   // Since `passed_at`: when a run has first found the port closed, or the check has failed by timeouts.
   std::optional<absl::Duration> gone_at;
+  // The check passes again after the program was gone. A newcomer may answer it, and not have registered yet.
+  struct Return {
+    PortUsers::Death death;
+    absl::Duration at;
+  };
+  std::optional<Return> recent_return;
   // The middle of the last run that reached nothing. At its start, a live instance may just have been slow.
   absl::Duration silent_at;
   CheckDoubt doubt;

@@ -338,6 +338,51 @@ def test_a_failed_instance_does_not_return_by_a_newcomers_answer(server, cli):
             port.socket.close()
 
 
+def test_a_newcomer_may_answer_before_it_registers(cluster):
+    port = Port(cluster)
+    port.register("long dead")
+    port.fail("long dead")
+    port.open()
+    port.await_check("long dead", passes=True)  # Until the newcomer registers, this looks like a restart.
+    port.register("late newcomer")
+    port.await_check("long dead", passes=False, note="a newer instance has taken this address and port")
+    port.await_check("late newcomer", passes=True)
+    port.socket.close()
+
+
+@pytest.mark.parametrize("day", ["shared before", "registered again"])
+def test_a_service_that_registers_late_after_a_restart_takes_no_port(cairn, cluster, day):
+    port, first, second = Port(cluster), f"early {day}", f"late {day}"
+    port.register(first)
+    if day == "shared before":
+        port.await_check(first, passes=True)
+        port.register(second)
+        port.await_check(second, passes=True)
+        await_further_runs(cluster)
+        cairn("service", "deregister", second, "a")
+    port.fail(first)
+    port.open()
+    port.await_check(first, passes=True)
+    if day == "registered again":
+        port.register(first)
+    port.register(second)
+    port.await_check(second, passes=True)
+    await_further_runs(cluster)
+    port.await_check(first, passes=True)
+    assert "taken" not in str(story(cairn, first))
+    port.socket.close()
+
+
+def await_further_runs(cluster):
+    """Returns when each check of one second has run again, because a check that was registered now has run twice."""
+    port, name = Port(cluster), f"clock {free_port()}"
+    port.register(name)
+    port.fail(name)
+    port.open()
+    port.await_check(name, passes=True)
+    port.socket.close()
+
+
 def test_a_failed_check_of_something_else_takes_no_port(cluster):
     port, database = Port(cluster), Port(cluster)
     checks = [
