@@ -108,8 +108,8 @@ def add_user(cluster):
 
 
 @contextlib.contextmanager
-def cairn(folder, members=3, secured=False, cuts=False, clocks=False, server=None, flags=(SHORT_LOG,)):
-    """Gives a running cluster, and its description for the Go program."""
+def cairn(folder, members=3, secured=False, cuts=False, names=False, clocks=False, server=None, flags=(SHORT_LOG,)):
+    """Gives a running cluster, and its description for the Go program. `names` lets power cuts forget names."""
     with contextlib.ExitStack() as stack:
         stack.enter_context(own_settings(folder) if secured else contextlib.nullcontext())
         kind, more = (TlsCluster, ["--client-cert-optional"]) if secured else (Cluster, [])
@@ -121,6 +121,8 @@ def cairn(folder, members=3, secured=False, cuts=False, clocks=False, server=Non
             cluster.clocks = Clocks(cluster)
         if cuts:
             cluster.power = stack.enter_context(power.own_disks(cluster, folder))
+        if names:
+            cluster.power.record_folders()
         for member in cluster.members:
             open_port(member, "zks" if secured else "zk")
         zookeeper = [member.zookeeper for member in cluster.members]

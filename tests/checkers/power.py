@@ -29,7 +29,8 @@ def why_not():
 class Disk:
     def __init__(self, image, folder):
         self.image, self.folder = image.resolve(), folder
-        self.data, self.records = folder / "data", folder / "records"
+        # A power cut can forget all that is below `top`, also the name of the data directory.
+        self.top, self.data, self.records = folder / "top", folder / "top/data", folder / "records"
         folder.mkdir()
         with open(image, "xb") as file:
             file.truncate(2 << 30)
@@ -38,12 +39,14 @@ class Disk:
     def mount(self):
         # Without `commit`, ext4 would write its journal every five seconds, and hide most missing syncs.
         subprocess.run(["mount", "-o", "loop,commit=600,noinit_itable", self.image, self.folder], check=True)
+        self.top.mkdir(exist_ok=True)
         self.records.mkdir(exist_ok=True)
 
     def store_everything(self):
-        """After a cut, all that the disk holds is durable. The folders' records must say so too."""
         subprocess.run(["sync", "--file-system", self.folder], check=True)
-        folders = [self.folder, *(parent for parent, _, _ in os.walk(self.data))]
+
+    def record_all_folders(self):
+        folders = [parent for parent, _, _ in os.walk(self.top)]
         variables = [f"LD_PRELOAD={FAILING_SYNCS}", f"SYNCED_FOLDERS={self.records}"]
         subprocess.run(["env", *variables, "sync", *folders], check=True)
 
@@ -68,6 +71,11 @@ class Power:
     def __init__(self, disks):
         self._disks, self.counts = disks, collections.Counter()
 
+    def record_folders(self):
+        """Lets cuts forget names. The records are hard links, so members then no longer shorten a file to delete it."""
+        for member, disk in self._disks.items():
+            member.environment["SYNCED_FOLDERS"] = disk.records
+
     def cut(self, members, tears=False, forgets_names=False):
         """The members lose all that they have not synced. They stay down, with their disks mounted again.
 
@@ -85,7 +93,11 @@ class Power:
             disk.mount()
             self.counts["torn files"] += sum(unsynced.tear(path, *file) for path, file in written.items())
             if forgets_names:
-                self.counts["forgotten names"] += unsynced.forget_names(disk.data, disk.records)
+                assert "SYNCED_FOLDERS" in member.environment, "call record_folders() before the members start"
+                self.counts["forgotten names"] += unsynced.forget_names(disk.top, disk.records)
+            # All that the disk now holds is durable. The folders' records must say so too.
+            if "SYNCED_FOLDERS" in member.environment:
+                disk.record_all_folders()
             disk.store_everything()
         self.counts["cuts"] += 1
 
@@ -104,6 +116,6 @@ def own_disks(cluster, folder):
             stack.callback(disk.unmount)
             stack.callback(member.kill)
             disk.mount()
+            disk.store_everything()
             member.set_flags(data_dir=disk.data)
-            member.environment["SYNCED_FOLDERS"] = disk.records
         yield Power(disks)

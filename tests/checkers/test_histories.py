@@ -54,7 +54,7 @@ def test_power_cuts_that_tear_sectors_and_forget_names(tmp_path, run):
 
     troubles = [faults.tear_sectors, faults.forget_unsynced_names, harsh(faults.cut_the_power_in_a_start)] * 3
     troubles = shuffled([*troubles, harsh(faults.cut_the_power_in_a_compaction)])
-    with cairn(tmp_path, cuts=True) as (cluster, servers):
+    with cairn(tmp_path, cuts=True, names=True) as (cluster, servers):
         first = harsh(faults.cut_the_power_in_a_snapshots_installation)
         assert_legal(judge(tmp_path, cluster, servers, WORKLOADS, [first, *troubles]))
         faults.assert_no_crash(cluster)

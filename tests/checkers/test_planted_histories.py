@@ -46,7 +46,7 @@ FINDINGS = {
     "bridge_two_leaders": ({"members": 5}, 2, {"workload": "keys"}),
     "jump_the_clocks": ({"clocks": True}, 2, {"workload": "sessions-of-etcd"}),
     "tear_sectors": ({"cuts": True}, 10, {"error": "cannot start.*is damaged in the record"}),
-    "forget_unsynced_names": ({"cuts": True}, 1, {"error": r"cannot start.*state\.1"}),
+    "forget_unsynced_names": ({"cuts": True, "names": True}, 1, {"error": r"cannot start.*state\.1"}),
 }
 
 

@@ -17,7 +17,7 @@ def test_partitions_and_clocks(tmp_path):
 @needs_power
 def test_power_cuts(tmp_path):
     troubles = [faults.cut_the_power_of_all_who_have_a_write, faults.tear_sectors, faults.forget_unsynced_names]
-    with cairn(tmp_path, cuts=True) as (cluster, servers):
+    with cairn(tmp_path, cuts=True, names=True) as (cluster, servers):
         assert_legal(judge(tmp_path, cluster, servers, ["keys", "configurations", "registry"], shuffled(troubles)))
         faults.assert_no_crash(cluster)
 

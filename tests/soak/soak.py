@@ -30,7 +30,8 @@ from harness.zookeeper import open_port  # noqa: E402
 FLAGS = ["--auto-compaction-retention=1m", "--check-allow-cidr=127.0.0.0/8", "--bcrypt-cost=4"]
 SAMPLES = 540
 # A round fails if its member restarts meanwhile, or if it meets an election.
-MOST_FAILED_SHARE = 0.25
+MOST_FAILED_SHARE = 0.05
+LONGEST_SILENCE = 120  # seconds without a success of one kind, at the end
 
 
 class Soak:
@@ -38,12 +39,12 @@ class Soak:
         self.cluster, self.receiver, self.ended = cluster, receiver, threading.Event()
         self.samples = {member.name: [] for member in cluster.members}
         self.succeeded, self.failed, self.last_errors = collections.Counter(), collections.Counter(), {}
-        self.succeeded_late, self.restarts, self.crashes = set(), 0, []
+        self.succeeded_at, self.ended_at, self.restarts, self.crashes = {}, None, 0, []
 
     def count(self, name, times=1):
         self.succeeded[name] += times
         if times:
-            self.succeeded_late.add(name)
+            self.succeeded_at[name] = time.monotonic()
 
     def drive(self, one_round, pause):
         kind = one_round.__name__
@@ -94,24 +95,25 @@ class Soak:
         for number in range(1, SAMPLES + 1):
             self.ended.wait(began + seconds * number / SAMPLES - time.monotonic())
             self.take_sample(time.monotonic() - began)
-            if number == SAMPLES * 2 // 3:
-                self.succeeded_late.clear()
             if number % (SAMPLES // 20) == 0:
                 print(f"{100 * number // SAMPLES}%:", resources.sample(self.cluster.members[0]), flush=True)
             if not restarter.is_alive() or not self.cluster.members[0].running:
-                self.crashes.append(f"a member has ended, or has not returned:\n{self.cluster.logs()}")
+                self.crashes.append("a member has ended, or has not returned")
                 break
+        self.ended_at = time.monotonic()
         self.ended.set()
         restarter.join()
         for thread in threads:
-            thread.join(3 * traffic.PATIENCE)
+            thread.join(LONGEST_SILENCE)
+        self.crashes += [f"{each.name} has ended:\n{each.log()}" for each in self.cluster.members if not each.running]
 
     def traffic_problems(self):
         for kind in [*(each.__name__ for each in traffic.PAUSES), "webhook"]:
             succeeded, failed = self.succeeded[kind], self.failed[kind]
             print(f"{kind}: {succeeded} succeeded, {failed} failed")
-            if kind not in self.succeeded_late or failed > MOST_FAILED_SHARE * (succeeded + failed):
-                yield f"{kind} fails too often; its last error: {self.last_errors.get(kind)}"
+            is_silent = kind not in self.succeeded_at or self.succeeded_at[kind] < self.ended_at - LONGEST_SILENCE
+            if is_silent or failed > MOST_FAILED_SHARE * (succeeded + failed):
+                yield f"{kind} fails too often, or no longer succeeds; its last error: {self.last_errors.get(kind)}"
 
     def growth(self):
         for number, (member, series) in enumerate(self.samples.items()):
