@@ -46,10 +46,7 @@ ROWS = [
     Row("many keys: a range of 500 values", "many-keys", "range_ms", "ms"),
     Row("kill -9 of the leader to the next acknowledged put", "failover", "median_ms", "ms median"),
     Row("  the same if the leader's machine is lost", "lost-machine", "median_ms", "ms median"),
-    *(
-        Row(f"  kill -9 with syncs of {ms} ms", "slow-failover", f"at_{ms}_ms", "ms median")
-        for ms in (1, 100, 400, 900)
-    ),
+    *(Row(f"  kill -9 with syncs of {ms} ms", "slow-failover", f"at_{ms}_ms", "ms median") for ms in (1, 100, 400, 900)),
     Row("longest write gap, leader killed with -9: median", "gaps", "kill_gap_median_ms", "ms"),
     Row("longest write gap, leader killed with -9: worst", "gaps", "kill_gap_worst_ms", "ms"),
     Row("longest write gap, leader stopped with SIGTERM: worst", "gaps", "term_gap_worst_ms", "ms"),
@@ -158,9 +155,7 @@ def table(comparison):
     for row, cairn, _, _ in lines(comparison):
         line = f"{row.title:58} {row.unit:11} {number(cairn):>9}"
         for system in others:
-            line += (
-                f" {number(median(values(row, comparison, system))):>9}  {spread(ratios(row, comparison, system)):24}"
-            )
+            line += f" {number(median(values(row, comparison, system))):>9}  {spread(ratios(row, comparison, system)):24}"
         yield line.rstrip()
     yield ""
     if (comparison["etcd_version"] or "").startswith("3.4."):

@@ -290,9 +290,7 @@ class Cluster:
             leader = self.leader()
             if leader != target:
                 with self.connect(leader) as client:
-                    client.Maintenance.MoveLeader(
-                        self.api.MoveLeaderRequest(targetID=status.header.member_id), timeout=10
-                    )
+                    client.Maintenance.MoveLeader(self.api.MoveLeaderRequest(targetID=status.header.member_id), timeout=10)
             return leader == target
 
         wait_until(leads, timeout, f"{self.members[target].name} to lead")

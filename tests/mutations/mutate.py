@@ -7,35 +7,15 @@
 Each edit's `original` must occur exactly once in its file (white space does not matter), so that a bug cannot get
 lost when the code around it changes: the build fails and names the entry. README.md describes the catalogue.
 """
-
 import argparse
 import pathlib
 import re
 import sys
 import tomllib
 
-AREAS = (
-    "raft",
-    "storage",
-    "node",
-    "watch",
-    "lease",
-    "membership",
-    "snapshot",
-    "integrity",
-    "space",
-    "registry",
-    "config",
-    "health",
-    "consul",
-    "levels",
-    "zookeeper",
-    "member-set",
-    "rollout",
-    "listing",
-    "protection",
-    "disk",
-)
+AREAS = ("raft", "storage", "node", "watch", "lease", "membership", "snapshot", "integrity",
+         "space", "registry", "config", "health", "consul", "levels", "zookeeper", "member-set", "rollout",
+         "listing", "protection", "disk")
 KINDS = {
     "expression": "({on} ? ({mutated}) : ({original}))",
     "statement": "if ({on}) {{ {mutated} }} else {{ {original} }}",
@@ -86,10 +66,8 @@ def find_once(name, what, text, source, file):
     found = list(pattern_of(what).finditer(source, *text))
     if len(found) != 1:
         place = "in the function named by `inside`" if text != (0, len(source)) else "in"
-        raise OutOfLine(
-            f"{name}: the text below occurs {len(found)} times {place} {file}, expected once; "
-            f"bring the entry in line with the code\n{what.strip()}"
-        )
+        raise OutOfLine(f"{name}: the text below occurs {len(found)} times {place} {file}, expected once; "
+                        f"bring the entry in line with the code\n{what.strip()}")
     return found[0].span()
 
 
@@ -136,22 +114,13 @@ def c_string(text):
 
 
 def list_of(mutations):
-    lines = [
-        '#include "tests/mutations/active.h"',
-        "",
-        "namespace cairn::mutations {",
-        "",
-        "constinit decltype(active) active;",
-        "",
-        "const std::vector<Mutation>& All() {",
-        "  static const std::vector<Mutation> all = {",
-    ]
+    lines = ['#include "tests/mutations/active.h"', "", "namespace cairn::mutations {", "",
+             "constinit decltype(active) active;", "",
+             "const std::vector<Mutation>& All() {", "  static const std::vector<Mutation> all = {"]
     for mutation in mutations:
-        lines.append(
-            f"      {{{mutation['number']}, {c_string(mutation['name'])}, {c_string(mutation['area'])}, "
-            f"{c_string(mutation['scenario'])}, "
-            f"{'true' if mutation.get('wrong_states') else 'false'}}},"
-        )
+        lines.append(f"      {{{mutation['number']}, {c_string(mutation['name'])}, {c_string(mutation['area'])}, "
+                     f"{c_string(mutation['scenario'])}, "
+                     f"{'true' if mutation.get('wrong_states') else 'false'}}},")
     return "\n".join(lines + ["  };", "  return all;", "}", "", "}  // namespace cairn::mutations", ""])
 
 
