@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <list>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -25,6 +26,15 @@ Record Parse(std::string_view bytes) {
   CAIRN_CHECK(record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
       << "a stored record of a configuration does not parse";
   return record;
+}
+
+ConfigNamespace Unpacked(const ConfigCatalog::Tombstones::value_type& tombstone) {
+  ConfigNamespace name_space;
+  name_space.name = tombstone.first;
+  name_space.has_head = true;
+  name_space.head = Parse<internal::ConfigHead>(tombstone.second.head);
+  name_space.mod_revision = tombstone.second.mod_revision;
+  return name_space;
 }
 
 }  // namespace
@@ -128,6 +138,7 @@ std::vector<ReleaseName> ConfigCatalog::Resolve(const std::string& name,
                                                 absl::FunctionRef<uint64_t(const ConfigNamespace&)> choose,
                                                 const PlannedRelease* planned) const {
   std::vector<ReleaseName> releases;
+  std::list<ConfigNamespace> deleted;
   std::set<std::string_view> seen;
   std::deque<ReleaseName> next = {{name, 0}};  // with the release that is pinned, or 0
   const auto follow = [&next](const auto& parents) {
@@ -144,6 +155,10 @@ std::vector<ReleaseName> ConfigCatalog::Resolve(const std::string& name,
       continue;
     }
     const ConfigNamespace* name_space = FindHead(here.name_space);
+    if (name_space == nullptr) {
+      const auto tombstone = tombstones_.find(here.name_space);
+      if (tombstone != tombstones_.end()) name_space = &deleted.emplace_back(Unpacked(*tombstone));
+    }
     if (name_space != nullptr && !seen.insert(name_space->name).second) continue;
     const uint64_t number = name_space == nullptr ? 0 : here.number != 0 ? here.number : choose(*name_space);
     if (number != 0 || releases.empty()) releases.push_back({here.name_space, number});
@@ -208,6 +223,7 @@ std::map<std::pair<std::string, uint64_t>, Releases::RecordPtr> ConfigCatalog::P
 
 void ConfigCatalog::BeginAt(Revision revision) {
   namespaces_.clear();
+  tombstones_.clear();
   children_.clear();
   changed_.clear();
   indexes_ = {};
@@ -237,7 +253,10 @@ const ConfigNamespace* ConfigCatalog::FindRollout(std::string_view name, int64_t
 
 internal::ConfigHead ConfigCatalog::HeadOf(std::string_view name) const {
   const ConfigNamespace* found = FindHead(name);
-  return found == nullptr ? internal::ConfigHead() : found->head;
+  if (found != nullptr) return found->head;
+  const auto tombstone = tombstones_.find(name);
+  return tombstone == tombstones_.end() ? internal::ConfigHead()
+                                        : Parse<internal::ConfigHead>(tombstone->second.head);
 }
 
 std::vector<std::string> ConfigCatalog::ChildrenOf(const std::string& name) const {
@@ -249,12 +268,13 @@ std::vector<std::string> ConfigCatalog::ChildrenOf(const std::string& name) cons
 
 bool ConfigCatalog::IsUnknown(std::string_view name) const {
   const ConfigNamespace* found = FindHead(name);
-  return found == nullptr || found->head.newest() == (found->rolling_out() ? 1 : 0);
+  return found == nullptr ? !tombstones_.contains(name)
+                          : found->head.newest() == (found->rolling_out() ? 1 : 0);
 }
 
 bool ConfigCatalog::IsDeleted(std::string_view name) const {
   const ConfigNamespace* found = FindHead(name);
-  return found != nullptr && storage::IsTombstone(found->head);
+  return found == nullptr ? tombstones_.contains(name) : storage::IsTombstone(found->head);
 }
 
 std::set<std::string> ConfigCatalog::TakeChanged() { return std::exchange(changed_, {}); }
@@ -362,9 +382,14 @@ void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, R
   if (!storage::ParseConfigKey(key, &parsed) || ApplyOutsideNamespaces(parsed, value, revision)) return;
   auto found = namespaces_.find(parsed.name_space);
   if (found == namespaces_.end()) {
-    if (value == nullptr) return;
+    const auto tombstone = tombstones_.find(parsed.name_space);
+    if (tombstone == tombstones_.end() && value == nullptr) return;
     found = namespaces_.emplace(parsed.name_space, ConfigNamespace()).first;
     found->second.name = found->first;
+    if (tombstone != tombstones_.end()) {
+      found->second = Unpacked(*tombstone);
+      tombstones_.erase(tombstone);
+    }
   }
   ConfigNamespace& name_space = found->second;
   Index(name_space, /*add=*/false);
@@ -408,10 +433,12 @@ void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, R
       break;
   }
   Index(name_space, /*add=*/true);
-  if (!name_space.has_head && name_space.drafts.empty() && name_space.totals.empty() &&
-      name_space.canaries.serial() == 0) {
-    namespaces_.erase(found);
-  }
+  if (name_space.exists() || !name_space.drafts.empty() || !name_space.totals.empty() ||
+      name_space.canaries.serial() != 0)
+    return;
+  if (name_space.has_head)
+    tombstones_[name_space.name] = {name_space.head.SerializeAsString(), name_space.mod_revision};
+  namespaces_.erase(found);
 }
 
 }  // namespace cairn::server

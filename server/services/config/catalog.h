@@ -121,8 +121,15 @@ class ConfigCatalog {
   const ConfigNamespace* FindRollout(std::string_view name, int64_t id) const;
   // Also of a namespace that is deleted, whose numbers go on; empty: it never was.
   internal::ConfigHead HeadOf(std::string_view name) const;
-  // Also those that do not exist (any more).
+  // Also those that do not exist (any more), unless only a tombstone is left of them.
   const std::map<std::string, ConfigNamespace, std::less<>>& namespaces() const { return namespaces_; }
+  // A deleted namespace leaves its head for good, so it is kept small, and apart from the others.
+  struct Tombstone {
+    std::string head;  // serialized
+    storage::Revision mod_revision;
+  };
+  using Tombstones = std::map<std::string, Tombstone, std::less<>>;
+  const Tombstones& tombstones() const { return tombstones_; }
   // Namespaces of which a deletion has left something over.
   const std::set<std::string, std::less<>>& leftovers() const { return leftovers_; }
   // These cover the namespaces that exist.
@@ -180,6 +187,7 @@ class ConfigCatalog {
   Releases& releases_;
   storage::Revision revision_;
   std::map<std::string, ConfigNamespace, std::less<>> namespaces_;
+  Tombstones tombstones_;
   std::map<std::string, std::multiset<std::string>> children_;
   std::set<std::string> changed_;
   Indexes indexes_;

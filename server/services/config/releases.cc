@@ -49,7 +49,7 @@ Releases::RecordPtr Releases::FreshRecord(const ReleaseName& name) const {
 
 Releases::RecordPtr Releases::Record(const ReleaseName& name) {
   const std::pair<std::string, uint64_t> key(name.name_space, name.number);
-  if (const auto known = records_.find(key); known != records_.end()) return known->second;
+  if (const auto known = records_.find(key); known != records_.end()) return known->second.record;
   RecordPtr record = FreshRecord(name);
   if (record == nullptr) return nullptr;
   const size_t bytes = kPlaceBytes + key.first.size() + record->SpaceUsedLong();
@@ -58,7 +58,7 @@ Releases::RecordPtr Releases::Record(const ReleaseName& name) {
     records_bytes_ = 0;
   }
   records_bytes_ += bytes;
-  records_.emplace(key, record);
+  records_.emplace(key, KeptRecord{record, bytes});
   return record;
 }
 
@@ -119,6 +119,16 @@ void Releases::Forget() {
   parts_.clear();
   kept_.clear();
   kept_bytes_ = 0;
+}
+
+void Releases::Forget(const std::string& name_space) {
+  for (auto each = records_.lower_bound({name_space, 0});
+       each != records_.end() && each->first.first == name_space; each = records_.erase(each))
+    records_bytes_ -= each->second.bytes;
+  kept_.remove_if([&](const auto& content) {
+    if (content->name_space == name_space) kept_bytes_ -= MemoryOf(*content);
+    return content->name_space == name_space;
+  });
 }
 
 }  // namespace cairn::server

@@ -58,12 +58,19 @@ class Releases {
   std::string SchemaOf(const std::string& name_space, const internal::ConfigReleaseRecord& record);
   // Another state took the store's place.
   void Forget();
+  // The namespace was deleted.
+  void Forget(const std::string& name_space);
 
  private:
+  struct KeptRecord {
+    RecordPtr record;
+    size_t bytes;
+  };
+
   void Keep(const std::shared_ptr<const ReleaseContent>& content);
 
   MemberKernel& kernel_;
-  std::map<std::pair<std::string, uint64_t>, RecordPtr> records_;
+  std::map<std::pair<std::string, uint64_t>, KeptRecord> records_;
   size_t records_bytes_ = 0;
   std::map<std::pair<std::string, uint64_t>, std::weak_ptr<const internal::ConfigPart>> parts_;
   size_t parts_to_sweep_ = 1024;

@@ -142,11 +142,22 @@ void ConfigViews::Keep(const ConfigViewPtr& view) {
   places_[view.get()] = kept_.begin();
   kept_bytes_ += view->bytes();
   while (kept_.size() > 1 &&
-         (kept_bytes_ > config_limits::kViewCacheBytes || kept_.size() > config_limits::kViewsKept)) {
-    kept_bytes_ -= kept_.back()->bytes();
-    places_.erase(kept_.back().get());
-    kept_.pop_back();
-  }
+         (kept_bytes_ > config_limits::kViewCacheBytes || kept_.size() > config_limits::kViewsKept))
+    StopKeeping(kept_.back().get());
+}
+
+void ConfigViews::StopKeeping(const ConfigView* view) {
+  const auto place = places_.extract(view);
+  if (place.empty()) return;
+  kept_bytes_ -= view->bytes();
+  kept_.erase(place.mapped());
+}
+
+void ConfigViews::Forget(const std::string& name_space) {
+  const std::string prefix = name_space + "@";
+  for (auto each = views_.lower_bound(prefix); each != views_.end() && each->first.starts_with(prefix);
+       ++each)
+    StopKeeping(each->second.lock().get());
 }
 
 void ConfigViews::Forget() {

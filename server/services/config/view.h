@@ -83,9 +83,12 @@ class ConfigViews {
   // nullptr: one of the releases is not kept any more.
   ConfigViewPtr Find(const std::string& version, const std::vector<ReleaseName>& releases);
   void Forget();
+  // The namespace was deleted. Its views live on only while somebody holds them.
+  void Forget(const std::string& name_space);
 
  private:
   void Keep(const ConfigViewPtr& view);
+  void StopKeeping(const ConfigView* view);
 
   Releases& releases_;
   std::map<std::string, std::weak_ptr<const ConfigView>> views_;

@@ -31,7 +31,8 @@ constexpr int64_t kRestartTakesMs = 5 * kMinuteInMs;
 constexpr size_t kMostVacancies = 100;
 // A job that has ended stays listed until the registry removes it.
 constexpr int64_t kJobLeavesWithinMs = 5 * kMinuteInMs;
-// These take 2 MiB. Beyond half of them, the losses that nobody misses go first.
+// These take 2 MiB, or 16 MiB if each has its own service. Beyond half of them, the losses that nobody misses
+// go first.
 constexpr size_t kMostLosses = 16'000;
 // Some losses of each further service still fit.
 constexpr size_t kLossesOfFullTable = kMostLosses + 4'000;

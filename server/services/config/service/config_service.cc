@@ -74,6 +74,11 @@ void ConfigService::OnAdvanced(storage::Revision revision) {
   if (!store_.feed().ready()) return;
   const std::set<std::string> changed = store_.catalog().TakeChanged();
   watches_.OnChanged(changed);
+  for (const std::string& name : changed) {
+    if (!store_.catalog().IsDeleted(name)) continue;
+    views_.Forget(name);
+    store_.releases().Forget(name);
+  }
   if (!changed.empty()) {
     rollouts_.desk().OnChanged();
     removals_.sweeper().OnChanged();

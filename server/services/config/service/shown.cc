@@ -138,9 +138,13 @@ v1::Rollout ShownRollout(const ConfigCatalog& catalog, const std::string& name, 
                              ? name_space->RolloutProgress().concerned_group()
                              : record.concerned_group();
   if (group == 0 || group == ConfigGroupHash(name)) return shown;
-  for (const auto& [child, unused] : catalog.namespaces()) {
-    if (ConfigGroupHash(child) == group) shown.set_concerned_child(child);
-  }
+  const auto name_child_among = [&](const auto& by_name) {
+    for (const auto& [child, unused] : by_name) {
+      if (ConfigGroupHash(child) == group) shown.set_concerned_child(child);
+    }
+  };
+  name_child_among(catalog.namespaces());
+  if (shown.concerned_child().empty()) name_child_among(catalog.tombstones());
   return shown;
 }
 

@@ -452,6 +452,57 @@ TEST_F(ConfigServiceTest, ADraftDoesNotBringBackTheHistoryOfADeletedNamespace) {
   EXPECT_EQ(answer->releases_size(), 0);
 }
 
+TEST_F(ConfigServiceTest, ADeletedNamespaceLeavesOnlyItsTombstone) {
+  MustPublish(Set({{"a", "1"}}));
+  const int64_t revision = Delete()->header().revision();
+  const auto expect_tombstone = [&] {
+    const ConfigCatalog& catalog = service_->catalog();
+    EXPECT_TRUE(catalog.namespaces().empty());
+    EXPECT_EQ(catalog.tombstones().size(), 1u);
+    EXPECT_TRUE(catalog.IsDeleted(kShop));
+    EXPECT_FALSE(catalog.IsUnknown(kShop));
+    EXPECT_FALSE(catalog.IsDeleted(kBase));
+    EXPECT_TRUE(catalog.IsUnknown(kBase));
+    EXPECT_EQ(catalog.HeadOf(kShop).newest(), 1u);
+  };
+  expect_tombstone();
+  Open();  // as after a restart
+  expect_tombstone();
+  EXPECT_EQ(Get()->changed_revision(), revision);
+
+  cairn::v1::EditDraftRequest edit;
+  edit.set_namespace_(kShop);
+  *edit.mutable_edit() = Set({{"b", "1"}});
+  ASSERT_TRUE(Call(&Config::EditDraft, edit).ok());
+  EXPECT_EQ(Call(&Config::List, cairn::v1::ListConfigsRequest())->configs_size(), 1);
+  EXPECT_TRUE(service_->catalog().IsDeleted(kShop));
+  ASSERT_TRUE(Delete().ok());
+  expect_tombstone();
+
+  MustPublish(Set({{"c", "1"}}));
+  EXPECT_EQ(Get()->release(), 2u);
+  EXPECT_TRUE(service_->catalog().tombstones().empty());
+}
+
+TEST_F(ConfigServiceTest, TheCachesForgetOneNamespaceAndKeepTheOthers) {
+  Releases releases(kernel_);
+  ConfigViews views(releases);
+  const auto read = [&](const std::string& name) {
+    EXPECT_TRUE(Call(&Config::Publish, Publication(name, Set({{"a", std::string(20'000, 'x')}}))).ok());
+    return std::pair(std::weak_ptr(views.Find(name + "@1", {{name, 1}})),
+                     std::weak_ptr(releases.Record({name, 1})));
+  };
+  const auto [view, record] = read(kShop);
+  const auto [other_view, other_record] = read("acme/prod/shop2");
+  ASSERT_FALSE(view.expired() || record.expired());
+  views.Forget(kShop);
+  releases.Forget(kShop);
+  EXPECT_TRUE(view.expired());
+  EXPECT_TRUE(record.expired());
+  EXPECT_FALSE(other_view.expired());
+  EXPECT_FALSE(other_record.expired());
+}
+
 TEST_F(ConfigServiceTest, WatchesOfADeletedNamespaceHearOfIt) {
   MustPublish(Set({{"a", "1"}, {"b", "1"}}));
   Client client;
