@@ -32,10 +32,9 @@ constexpr char kTakenAddressNote[] =
 
 void NotePassedRun(RunningCheck& running, absl::Duration now) {
   if (running.has_passed && running.gone_at.has_value()) {
-    running.recent_return = {.death = {running.passed_at, *running.gone_at}, .at = now};
-  } else if (running.recent_return.has_value() &&
-             now - running.recent_return->at > kNewcomerRegistersWithin) {
-    running.recent_return.reset();
+    running.recent_death = {running.passed_at, *running.gone_at, now + kNewcomerRegistersWithin};
+  } else if (running.recent_death.has_value() && now > running.recent_death->newcomers_until) {
+    running.recent_death.reset();
   }
   running.passed_at = now;
   running.has_passed = true;
@@ -250,7 +249,7 @@ void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* wa
     target->is_silent = goes_on && running->target->is_silent;
     if (!goes_on) running->passed_at = kernel_.loop().Now() - IntervalOf(check) - kTakeOverWithin;
     running->has_passed = false;
-    running->recent_return.reset();
+    running->recent_death.reset();
     running->target = std::move(target);
     running->fingerprint = fingerprint;
     const bool same_interval = running->interval == IntervalOf(check);
@@ -360,9 +359,8 @@ void HealthService::Decide(const std::string& key, const std::shared_ptr<Running
 }
 
 bool HealthService::IsAnsweredByNewcomer(Watched& watched, const Running& running) {
-  std::optional<PortUsers::Death> death;
+  std::optional<PortUsers::Death> death = running.recent_death;
   if (running.has_passed && running.gone_at.has_value()) death = {running.passed_at, *running.gone_at};
-  if (!death.has_value() && running.recent_return.has_value()) death = running.recent_return->death;
   if (!watched.address_is_taken && running.has_passed && !death.has_value()) return false;
   const CatalogInstance* instance = InstanceOf(watched);
   // Heartbeats show whether their own program lives.

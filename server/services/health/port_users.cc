@@ -85,11 +85,14 @@ bool PortUsers::HasNewcomer(const v1::Instance& instance, const std::optional<De
   const auto own =
       instance.ports().empty() ? users_.end() : users_.find({PlacesOf(instance)[0], HashOfName(instance)});
   if (own == users_.end()) return false;
-  const auto [passed_at, gone_at] = death.value_or(Death{own->second.failed_at, own->second.failed_at});
+  const Death known = death.value_or(Death{own->second.failed_at, own->second.failed_at});
   const auto sharing = shared_.find(own->first.first);
-  if (sharing != shared_.end() && (sharing->second.at <= passed_at || sharing->second.by_check_at <= gone_at))
+  if (sharing != shared_.end() &&
+      (sharing->second.at <= known.passed_at || sharing->second.by_check_at <= known.gone_at))
     return false;
-  return HasOther(own->first, [since = passed_at](const User& other) { return other.arrived_at > since; });
+  return HasOther(own->first, [&known](const User& other) {
+    return other.arrived_at > known.passed_at && other.arrived_at <= known.newcomers_until;
+  });
 }
 
 bool PortUsers::IsInUse(const v1::Instance& instance) const {

@@ -22,6 +22,7 @@ class PortUsers {
   struct Death {
     absl::Duration passed_at;
     absl::Duration gone_at;
+    absl::Duration newcomers_until = absl::InfiniteDuration();  // Later arrivals do not count.
   };
 
   void OnChanged(const InstanceChanged& change, absl::Duration now);

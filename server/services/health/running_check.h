@@ -64,11 +64,7 @@ struct RunningCheck {
   // Since `passed_at`: when a run has first found the port closed, or the check has failed by timeouts.
   std::optional<absl::Duration> gone_at;
   // The check passes again after the program was gone. A newcomer may answer it, and not have registered yet.
-  struct Return {
-    PortUsers::Death death;
-    absl::Duration at;
-  };
-  std::optional<Return> recent_return;
+  std::optional<PortUsers::Death> recent_death;
   // The middle of the last run that reached nothing. At its start, a live instance may just have been slow.
   absl::Duration silent_at;
   CheckDoubt doubt;

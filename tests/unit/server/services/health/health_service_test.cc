@@ -57,6 +57,7 @@ class FakeProber final : public Prober {
   ProbeResult ResultNow() const {
     ProbeResult result;
     result.timed_out = timed_out;
+    result.port_closed = port_closed;
     result.ran = ran;
     result.state = state;
     result.note = "said so";
@@ -65,6 +66,7 @@ class FakeProber final : public Prober {
   Loop& loop_;
   cairn::v1::InstanceState state = INSTANCE_STATE_PASSING;
   bool timed_out = false;
+  bool port_closed = false;
   bool ran = true;
   bool hold = false;
   std::vector<absl::AnyInvocable<void(ProbeResult)>> held;
@@ -198,6 +200,57 @@ TEST_F(HealthServiceTest, OnlyChangesGoThroughTheLog) {
   EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_CRITICAL);
   Advance(absl::Seconds(50));
   EXPECT_EQ(kernel_.proposals(), proposals + 1);
+}
+
+class NewcomerTest : public HealthServiceTest {
+ protected:
+  // The old instance dies, and its port answers again. The newcomer registers `delay` after a run has seen
+  // that.
+  cairn::v1::InstanceState StateOfOldInstance(absl::Duration delay) {
+    RegisterAtOnePort("old");
+    Advance(absl::Minutes(1));
+    prober_.state = INSTANCE_STATE_CRITICAL;
+    prober_.port_closed = true;
+    Advance(absl::Minutes(1));
+    EXPECT_EQ(Shown("old").state(), INSTANCE_STATE_CRITICAL);
+    prober_.state = INSTANCE_STATE_PASSING;
+    prober_.port_closed = false;
+    for (int second = 0; second < 60 && Shown("old").state() != INSTANCE_STATE_PASSING; ++second)
+      Advance(absl::Seconds(1));
+    Advance(delay);
+    EXPECT_EQ(Shown("old").state(), INSTANCE_STATE_PASSING);
+    RegisterAtOnePort("new");
+    Advance(absl::Minutes(3));
+    EXPECT_EQ(Shown("new").state(), INSTANCE_STATE_PASSING);
+    return Shown("old").state();
+  }
+
+ private:
+  // With this interval, the same run is the first to see either newcomer.
+  void RegisterAtOnePort(const std::string& id) {
+    cairn::v1::RegisterRequest request;
+    cairn::v1::Instance* instance = request.add_instances();
+    instance->set_service("web");
+    instance->set_id(id);
+    instance->set_address("10.0.0.1");
+    instance->add_ports()->set_number(80);
+    cairn::v1::Check* check = instance->add_checks();
+    check->set_id("alive");
+    check->mutable_tcp();
+    check->set_interval_ms(45'000);
+    check->set_failing_after(1);
+    registry_.Register(Caller::Anonymous(), request,
+                       [](auto response) { EXPECT_TRUE(response.ok()) << response.status(); });
+    kernel_.Settle();
+  }
+};
+
+TEST_F(NewcomerTest, TakesThePortWithinAMinute) {
+  EXPECT_EQ(StateOfOldInstance(absl::Seconds(55)), INSTANCE_STATE_CRITICAL);
+}
+
+TEST_F(NewcomerTest, SharesThePortAfterAMinute) {
+  EXPECT_EQ(StateOfOldInstance(absl::Seconds(65)), INSTANCE_STATE_PASSING);
 }
 
 TEST_F(HealthServiceTest, RunsAreAnIntervalApartWithChance) {
