@@ -40,6 +40,7 @@ class Soak:
         self.samples = {member.name: [] for member in cluster.members}
         self.succeeded, self.failed, self.last_errors = collections.Counter(), collections.Counter(), {}
         self.succeeded_at, self.ended_at, self.restarts, self.crashes = {}, None, 0, []
+        self.is_complete = False
 
     def count(self, name, times=1):
         self.succeeded[name] += times
@@ -63,9 +64,9 @@ class Soak:
         for stop, number in itertools.cycle(itertools.product(["terminate", "kill"], [1, 2])):
             if self.ended.wait(pause):
                 return
-            member = cluster.members[number]
-            if not member.running:
+            if not all(each.running for each in cluster.members):
                 return
+            member = cluster.members[number]
             if random.random() < 0.5:
                 cluster.lead_from(number)
             self.receiver.status = 503
@@ -86,26 +87,35 @@ class Soak:
         posts, self.receiver.posts = self.receiver.posts, []
         self.count("webhook", len(posts))
 
+    def take_samples(self, seconds):
+        began = time.monotonic()
+        try:
+            for number in range(1, SAMPLES + 1):
+                if self.ended.wait(began + seconds * number / SAMPLES - time.monotonic()):
+                    return
+                self.take_sample(time.monotonic() - began)
+                if number % (SAMPLES // 20) == 0:
+                    print(f"{100 * number // SAMPLES}%:", resources.sample(self.cluster.members[0]), flush=True)
+            self.is_complete = True
+        finally:
+            self.ended.set()
+
     def run(self, seconds, restart_every):
         threads = [threading.Thread(target=self.drive, args=each, daemon=True) for each in traffic.PAUSES.items()]
-        restarter = threading.Thread(target=self.restart_members, args=(restart_every,), daemon=True)
-        began = time.monotonic()
-        for thread in [*threads, restarter]:
+        threads.append(threading.Thread(target=self.take_samples, args=(seconds,), daemon=True))
+        for thread in threads:
             thread.start()
-        for number in range(1, SAMPLES + 1):
-            self.ended.wait(began + seconds * number / SAMPLES - time.monotonic())
-            self.take_sample(time.monotonic() - began)
-            if number % (SAMPLES // 20) == 0:
-                print(f"{100 * number // SAMPLES}%:", resources.sample(self.cluster.members[0]), flush=True)
-            if not restarter.is_alive() or not self.cluster.members[0].running:
-                self.crashes.append("a member has ended, or has not returned")
-                break
+        try:
+            # A member ends with the thread that has started it, so no other thread may restart it.
+            self.restart_members(restart_every)
+        finally:
+            self.ended.set()
         self.ended_at = time.monotonic()
-        self.ended.set()
-        restarter.join()
         for thread in threads:
             thread.join(LONGEST_SILENCE)
         self.crashes += [f"{each.name} has ended:\n{each.log()}" for each in self.cluster.members if not each.running]
+        if not self.is_complete:
+            self.crashes.append("the run has ended early")
 
     def traffic_problems(self):
         for kind in [*(each.__name__ for each in traffic.PAUSES), "webhook"]:

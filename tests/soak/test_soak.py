@@ -55,6 +55,19 @@ def test_connections_that_pile_up_are_found_and_drawn(running):
     assert [len(line.get("points").split()) for line in lines] == [30] * 3 * len(RESOURCES)
 
 
+@pytest.mark.parametrize("has_crash", [False, True])
+def test_a_run_tells_its_own_restarts_from_a_crash(tmp_path, monkeypatch, has_crash):
+    monkeypatch.setattr(traffic, "PAUSES", {traffic.etcd_v2: 0.2})
+    with soak.soak_of(find_server(None), tmp_path) as one:
+        if has_crash:
+            one.cluster.members[0].kill()
+        one.run(seconds=5, restart_every=0.1)
+    if has_crash:
+        assert one.crashes[0].startswith("m0 has ended")
+    else:
+        assert one.restarts > 0 and one.crashes == []
+
+
 @pytest.mark.parametrize(
     ("shape", "is_level"),
     [
