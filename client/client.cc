@@ -18,6 +18,9 @@ using etcdserverpb::RequestOp;
 
 // A read moves on from a member that does not answer, but not from one that is merely slow.
 constexpr absl::Duration kShortestAttempt = absl::Seconds(1);
+// A call asks no member again in its last moment. The deadline would cut that attempt short, which hides the
+// members' refusal, and leaves the outcome of a write unknown.
+constexpr absl::Duration kLastMoment = absl::Milliseconds(250);
 
 Deadline DeadlineIn(absl::Duration time) {
   return std::chrono::system_clock::now() + absl::ToChronoMicroseconds(time);
@@ -141,6 +144,7 @@ void Client::RunBeforeClosing(absl::Duration limit, const Attempt& attempt) {
 }
 
 absl::Status Client::RunUntil(Deadline deadline, Login& login, CallKind kind, const Attempt& attempt) {
+  const absl::Duration last_moment = std::min(kLastMoment, Until(deadline) / 10);
   int new_logins = 0;
   absl::Duration backoff = kFirstBackoff;
   absl::Status last;      // OK: nobody has taken a connection yet
@@ -195,7 +199,7 @@ absl::Status Client::RunUntil(Deadline deadline, Login& login, CallKind kind, co
     if (failed % endpoints_.size() == 0) {  // all have been asked once more
       const absl::Duration pause = WithJitter(backoff);
       std::this_thread::sleep_for(absl::ToChronoMicroseconds(std::min(pause, left)));
-      if (left <= pause) return failure();  // an attempt without time would only leave the outcome unknown
+      if (Until(deadline) <= last_moment) return failure();
       backoff = std::min(backoff * 2, kLongestBackoff);
     }
     ++failed;
